@@ -57,6 +57,13 @@ Deno.test("docs/streams/README.md: the first example prints what the page shows"
   assertEquals(printed, blocksOf(page, "text")[0]);
 });
 
+Deno.test("docs/streams/README.md: the test of the topology passes", async () => {
+  const page = "README.md";
+  const [program, _live, test] = blocksOf(page, "ts");
+  assertStringIncludes(test, "assert.");
+  await deno(["run"], [{ page, source: program + test }]);
+});
+
 Deno.test("docs/streams/README.md: the word count example is the page's program", () => {
   const [first, second] = blocksOf("README.md", "ts");
   const example = Deno.readTextFileSync(new URL("examples/streams/word_count.ts", ROOT));
