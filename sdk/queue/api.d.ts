@@ -11,6 +11,35 @@ export type {
   TlsOptions,
 } from "../connection.d.ts";
 
+// # Queues
+
+export class Queue<T = unknown> {
+  /** Connects on first use. */
+  constructor(topic: string, options?: QueueOptions<T>);
+  readonly topic: string;
+  readonly group: string;
+  /**
+   * Creates the missing topics and configures the group to start at the earliest job. Call it before the group's
+   * first worker starts. It is safe to call on every startup.
+   */
+  setup(options?: SetupOptions): Promise<void>;
+  /** Resolves once all in-sync replicas have the job. Concurrent calls are sent in batches. */
+  add(data: T, options?: AddOptions): Promise<JobPosition>;
+  /** Starts a worker, which keeps the process alive until it is stopped. */
+  work(handler: Handler<T>, options?: WorkerOptions<T>): Worker;
+  /** Resolves within the queue's `timeoutMs` (default: 5,000), with the counts that are known by then. */
+  counts(): Promise<JobCounts>;
+  /** Lists the dead letters that have not been replayed, oldest first in each partition of their topic. */
+  deadLetters(): AsyncIterable<DeadLetter<T>>;
+  /**
+   * Adds the group's dead letters to their queues again, as new jobs. It continues where the last replay ended, even
+   * if that ran in the CLI or the console. Concurrent or interrupted replays can add a job twice.
+   */
+  replay(options?: ReplayOptions): Promise<ReplayResult>;
+  /** Stops this queue's workers, waits for the pending calls, and disconnects. Calls that outlast `timeoutMs` reject with `TimeoutError`. */
+  close(options?: StopOptions): Promise<void>;
+}
+
 /** Converts between a job's data and its record's value. */
 export interface Codec<T> {
   encode(data: T): Uint8Array;
@@ -62,6 +91,8 @@ export interface SetupOptions {
   readonly groupConfigs?: Configs | undefined;
 }
 
+// # Jobs
+
 export interface AddOptions {
   /** Selects the partition. Jobs with the same key can still run concurrently and out of order. */
   readonly key?: string | undefined;
@@ -98,6 +129,8 @@ export interface Job<T> extends JobInfo {
   readonly signal: AbortSignal;
 }
 
+// # Workers
+
 /** Return to accept the job. Throw `RejectError` to reject it, or anything else to release it for a retry. */
 export type Handler<T> = (job: Job<T>) => unknown;
 
@@ -121,11 +154,16 @@ export interface StopOptions {
 }
 
 export interface Worker {
-  /** Lists the work that has made no progress for a minute. It sends no request, so it suits a health probe. */
+  /**
+   * Lists the work that has made no progress for a minute. It sends no request, so it suits a health probe.
+   * It reports `HANDLER_STUCK` only if `jobTimeoutMs` is omitted.
+   */
   status(): Status;
   /** Stops fetching jobs, waits for the acquired ones to finish, and leaves the group. */
   stop(options?: StopOptions): Promise<void>;
 }
+
+// # Counts and dead letters
 
 /** A count is null if it is unknown, for example during an outage or without a permission. */
 export interface JobCounts {
@@ -188,32 +226,7 @@ export interface ReplayResult {
   readonly isBlocked: boolean;
 }
 
-export class Queue<T = unknown> {
-  /** Connects on first use. */
-  constructor(topic: string, options?: QueueOptions<T>);
-  readonly topic: string;
-  readonly group: string;
-  /**
-   * Creates the missing topics and configures the group to start at the earliest job. Call it before the group's
-   * first worker starts. It is safe to call on every startup.
-   */
-  setup(options?: SetupOptions): Promise<void>;
-  /** Resolves once all in-sync replicas have the job. Concurrent calls are sent in batches. */
-  add(data: T, options?: AddOptions): Promise<JobPosition>;
-  /** Starts a worker, which keeps the process alive until it is stopped. */
-  work(handler: Handler<T>, options?: WorkerOptions<T>): Worker;
-  /** Resolves within the queue's `timeoutMs` (default: 5,000), with the counts that are known by then. */
-  counts(): Promise<JobCounts>;
-  /** Lists the dead letters that have not been replayed, oldest first in each partition of their topic. */
-  deadLetters(): AsyncIterable<DeadLetter<T>>;
-  /**
-   * Adds the group's dead letters to their queues again, as new jobs. It continues where the last replay ended, also
-   * one of `takhin group replay` or the console. Concurrent or interrupted replays can add a job twice.
-   */
-  replay(options?: ReplayOptions): Promise<ReplayResult>;
-  /** Stops this queue's workers, waits for the pending calls, and disconnects. */
-  close(options?: StopOptions): Promise<void>;
-}
+// # Errors
 
 /** Throw it from a handler if a retry cannot succeed. The job goes to the dead-letter topic. */
 export class RejectError extends Error {}

@@ -7,7 +7,12 @@ import { configReference } from "./config_reference.ts";
 import { connectorReference } from "./connector_reference.ts";
 import { fileKindsTable } from "./file_kinds_table.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
-import { clientReference, KAFKA_ERROR_TYPES, streamsReference } from "./library_reference.ts";
+import {
+  clientReference,
+  KAFKA_ERROR_TYPES,
+  queueReference,
+  streamsReference,
+} from "./library_reference.ts";
 import { metricsReference } from "./metrics_reference.ts";
 import { alertsReference, problemsReference } from "./problems_reference.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";
@@ -32,6 +37,7 @@ export const GENERATED: readonly (readonly [path: string, generate: Generator])[
   ["docs/reference/kafka-compatibility.md", ignoredKeysList],
   ["docs/reference/metrics.md", metricsReference],
   ["docs/reference/protocol.md", protocolMatrix],
+  ["docs/reference/queue-api.md", queueReference],
   ["docs/reference/streams-api.md", streamsReference],
 ];
 

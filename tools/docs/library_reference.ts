@@ -77,23 +77,37 @@ export const KAFKA_ERROR_TYPES = {
     `${Object.keys(ErrorCode).map((name) => `  | "${name}"`).join("\n")};\n`,
 } as const;
 
+function connectionSection(): Section {
+  return { title: "Connection", body: formatDeclarations(read("sdk/connection.d.ts")) };
+}
+
 function sharedSections(): Section[] {
-  const connection = { title: "Connection", body: formatDeclarations(read("sdk/connection.d.ts")) };
-  return [...sectionsOf("sdk/codecs.d.ts"), connection];
+  return [...sectionsOf("sdk/codecs.d.ts"), connectionSection()];
 }
 
 export function clientReference(): string {
   return sectionsWithContents([...sectionsOf("sdk/client/api.d.ts"), ...sharedSections()]);
 }
 
-/** Only names the declarations that both libraries share, and links to the client's reference. */
-export function streamsReference(): string {
-  const items = sharedSections().map(({ title, body }) => {
+/** Only names the declarations that a library shares with the client, and links to the client's reference. */
+function linksToClient(sections: readonly Section[]): Section {
+  const items = sections.map(({ title, body }) => {
     const names = [...new Set(body.match(/(?<=^### )\w+/gm))].map(code).join(", ");
     return `- [${title}](client-api.md#${anchorOf(title)}): ${names}`;
   });
+  return { title: "Shared with the client", body: items.join("\n") };
+}
+
+export function queueReference(): string {
   return sectionsWithContents([
-    { title: "Shared with the client", body: items.join("\n") },
+    ...sectionsOf("sdk/queue/api.d.ts"),
+    linksToClient([connectionSection()]),
+  ]);
+}
+
+export function streamsReference(): string {
+  return sectionsWithContents([
+    linksToClient(sharedSections()),
     ...sectionsOf("sdk/streams/api.d.ts"),
   ]);
 }

@@ -3,6 +3,7 @@ import {
   clientReference,
   formatDeclarations,
   KAFKA_ERROR_TYPES,
+  queueReference,
   streamsReference,
 } from "./library_reference.ts";
 
@@ -53,6 +54,7 @@ Deno.test("the streams reference names every export that it shares with the clie
 for (
   const [library, generate, paths] of [
     ["client", clientReference, ["client/api.d.ts", "codecs.d.ts"]],
+    ["queue", queueReference, ["queue/api.d.ts"]],
     ["streams", streamsReference, ["streams/api.d.ts"]],
   ] as const
 ) {
