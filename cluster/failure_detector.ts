@@ -5,7 +5,7 @@
  *
  * On a busy machine every node is slow, so the timeout adapts to each node's usual gap between
  * messages, like TCP's retransmission timeout (RFC 6298). Time during which this process was paused
- * is excluded. After false alarms, detection backs off toward the session timeout (ADR 70).
+ * is excluded. After false alarms, detection backs off toward the session timeout (ADR 69).
  *
  * If most nodes go quiet together, the fault is probably on this side, and none of them is reported.
  */

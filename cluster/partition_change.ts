@@ -26,7 +26,7 @@ export function isUncleanElectionPending(partition: PartitionImage): boolean {
     recoveryCandidates(partition).length > 1;
 }
 
-/** Returns false for a slow or unreachable broker, which is elected only as a last resort (ADR 70). */
+/** Returns false for a slow or unreachable broker, which is elected only as a last resort (ADR 69). */
 export type MayLead = (replica: number, isr: readonly number[]) => boolean;
 
 export interface PartitionChangeContext {

@@ -1,5 +1,5 @@
 /**
- * The format of a queue's topic of delayed jobs (ADR 64). Each level is a partition that holds all its jobs for the
+ * The format of a queue's topic of delayed jobs (ADR 48). Each level is a partition that holds all its jobs for the
  * same time. All times are the broker's.
  */
 import { DELAYED_SUFFIX } from "./derived_topic.ts";

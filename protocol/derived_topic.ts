@@ -11,7 +11,7 @@ export const UPLOAD_LAG = "takhin.remote.lag.ms";
 const TIERING_DISABLED = "remote.log.delete.on.disable";
 const ACCEPTS_DEAD_LETTERS = "errors.deadletterqueue.group.enable";
 
-/** Ends the name of a queue's topic of delayed jobs, and of the group that forwards them (ADR 64). */
+/** Ends the name of a queue's topic of delayed jobs, and of the group that forwards them (ADR 48). */
 export const DELAYED_SUFFIX = ".takhin-delayed";
 
 /** The configs that `derivedConfigs` reads. */

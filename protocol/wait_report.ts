@@ -1,6 +1,6 @@
 /**
  * Takhin's extension of AlterPartition, with which a broker reports how long its writes wait, and
- * learns which broker the controller considers slow (ADR 70).
+ * learns which broker the controller considers slow (ADR 69).
  *
  * The request has one topic with a reserved ID, whose partition indexes are the brokers that the
  * sender cannot reach. Release 0.3 sends and reads only that. Everything else is in a tagged field,

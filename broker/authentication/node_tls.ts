@@ -25,7 +25,7 @@ const NAMED_NODES_MAX = 10;
 
 const WAIT_REMEDY =
   "Give those nodes the new files, or restore the old ones here. Start a node that is down, " +
-  "and unregister one that is gone for good (see docs/reference/certificate-renewal.md).";
+  "and unregister one that is gone for good (see docs/security/certificate-renewal.md).";
 
 export interface NodeTlsOptions extends VerifierOptions {
   readonly failures: ReloadFailures;

@@ -54,7 +54,7 @@ const acksAllResult: ResultOf = (write) =>
 
 const acksOneResult: ResultOf = (write) => {
   const { partition, endOffset } = write;
-  // A slow leader may have a successor that it does not know of (ADR 70).
+  // A slow leader may have a successor that it does not know of (ADR 69).
   if (endOffset <= partition.heldAcksOffset) return acksAllResult(write);
   return partition.localResult(endOffset) ??
     (hasLostLeadership(write) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null);

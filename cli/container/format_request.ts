@@ -1,4 +1,4 @@
-/** The arguments of `kafka-storage format`, which the node applies when it formats its directory (ADR 54). */
+/** The arguments of `kafka-storage format`, which the node applies when it formats its directory (ADR 31). */
 import { type Draft, reject } from "./draft.ts";
 import type { ImageFiles } from "./image.ts";
 

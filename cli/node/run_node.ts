@@ -50,7 +50,7 @@ function announce(broker: Broker, config: BrokerConfig, logger: LogOutput): void
   });
 }
 
-/** Testcontainers waits for one of these messages of Kafka, so the log level does not apply (ADR 54). */
+/** Testcontainers waits for one of these messages of Kafka, so the log level does not apply (ADR 31). */
 function announceAsKafka(nodeId: number, { format, write }: NodeLog): void {
   createLogOutput({ level: "info", format, write }).info(
     "for tools that wait for Kafka's log: Transitioning from RECOVERY to RUNNING; " +

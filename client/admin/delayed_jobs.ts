@@ -1,4 +1,4 @@
-/** Counts a queue's delayed jobs, and those among them whose due time has passed (ADR 64). */
+/** Counts a queue's delayed jobs, and those among them whose due time has passed (ADR 48). */
 import { runToCompletion, type Steps } from "../../lib/async/steps.ts";
 import {
   delayedTopicOf,

@@ -1,4 +1,4 @@
-/** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 37). */
+/** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 6). */
 import { sumOf } from "../../lib/collections/sum.ts";
 import { PROBLEMS } from "../../protocol/problems/catalog.ts";
 import { describeOffsets, type Offsets } from "../../storage/recovery/corruption.ts";

@@ -133,7 +133,7 @@ export class Follower {
     this.lastFetchMs = nowMs;
   }
 
-  /** How long it has delayed writes (ADR 70). */
+  /** How long it has delayed writes (ADR 69). */
   get waitMs(): number {
     return Math.max(this.awaited.waitMs, this.stallMs - STALL_GRACE_MS);
   }

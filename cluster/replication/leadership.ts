@@ -17,7 +17,7 @@ export interface LeadershipHost {
   readonly nodeId: number;
   /** Whether the broker's session has been lost for longer than a local pause would explain. */
   readonly isSessionLossConfirmed: boolean;
-  /** The slow broker that must stay out of the ISRs that can spare it, or null (ADR 70). */
+  /** The slow broker that must stay out of the ISRs that can spare it, or null (ADR 69). */
   readonly demotedId: number | null;
   /** Returns the monotonic time. */
   nowMs(): number;

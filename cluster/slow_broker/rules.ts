@@ -1,4 +1,4 @@
-/** The rules about slow brokers that the leaders and the controller share (ADR 70). */
+/** The rules about slow brokers that the leaders and the controller share (ADR 69). */
 import type { PartitionImage } from "../image/metadata_image.ts";
 
 export const DEMOTION_KEY = "takhin.slow.broker.demotion.enable";

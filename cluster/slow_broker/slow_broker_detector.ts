@@ -1,5 +1,5 @@
 /**
- * Decides which broker is slow, if any (ADR 70). A leader cannot do that, because it sees a slow
+ * Decides which broker is slow, if any (ADR 69). A leader cannot do that, because it sees a slow
  * follower in the same way as its own slow link. It performs no I/O, and reads no clock.
  */
 import type { SlowBroker, WaitReport } from "../../protocol/wait_report.ts";

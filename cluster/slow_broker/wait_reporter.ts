@@ -1,5 +1,5 @@
 /**
- * A broker's side of slow broker detection (ADR 70). It reports delayed writes and unreachable brokers
+ * A broker's side of slow broker detection (ADR 69). It reports delayed writes and unreachable brokers
  * to the controller, and holds the controller's decision. An idle broker has no timer and sends nothing.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";

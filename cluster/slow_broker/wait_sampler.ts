@@ -1,6 +1,6 @@
 /**
  * Samples the waits of the partitions that this broker leads, and removes a demoted follower from
- * the ISRs in which it delays writes (ADR 70). Only partitions with unreplicated records are visited.
+ * the ISRs in which it delays writes (ADR 69). Only partitions with unreplicated records are visited.
  */
 import type { Steps } from "../../lib/async/steps.ts";
 import type { Wait } from "../../protocol/wait_report.ts";

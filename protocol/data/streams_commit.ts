@@ -1,6 +1,6 @@
 /**
  * The metadata of the offsets that a task of `takhin/streams` commits. It specifies what the task had
- * written, so that a restore can find a commit that the restored logs cover (ADR 43).
+ * written, so that a restore can find a commit that the restored logs cover (ADR 41).
  */
 import { parsePlainJson } from "../../lib/text/plain_json.ts";
 

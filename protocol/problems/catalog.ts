@@ -1,5 +1,5 @@
 /**
- * Declares every health problem (ADR 86). `/health`, `cluster status`, the console, the metrics, the
+ * Declares every health problem (ADR 73). `/health`, `cluster status`, the console, the metrics, the
  * generic alerts and the reference all derive from these entries.
  */
 import { OP_ID_GUARD_REMEDY } from "../../lib/os/op_id_guard.ts";
@@ -114,7 +114,7 @@ const AVAILABILITY = {
     remedy:
       "Stop Kafka now. Its metadata snapshots omit Takhin's topic configs, so start Takhin in " +
       "its place as after a lost disk.",
-    runbook: "reference/mixed-clusters.md#after-the-migration",
+    runbook: "start/migration-details.md#after-the-migration",
     isClusterWide: true,
   },
   overloaded: {

@@ -1,4 +1,4 @@
-/** Lets the clients of a process that have equal options share connections (ADR 64). */
+/** Lets the clients of a process that have equal options share connections (ADR 48). */
 import { randomUUID } from "node:crypto";
 import type { ClusterClient, Node } from "../../client/cluster.ts";
 import { sleep } from "../../lib/async/clock.ts";

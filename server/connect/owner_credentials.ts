@@ -1,4 +1,4 @@
-/** Ties a connector to the credential with which its config was written (ADR 44). */
+/** Ties a connector to the credential with which its config was written (ADR 18). */
 import { createHash, pbkdf2Sync } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import type { Services } from "../../broker/dispatch/services.ts";

@@ -1,5 +1,5 @@
 /**
- * The inventory of a log: which segments it has, and what they contain (ADR 37).
+ * The inventory of a log: which segments it has, and what they contain (ADR 6).
  *
  * An inventory that is out of date would report damage where there is none, so three things rule
  * that out. Its name ends in `.deleted`, so Kafka and earlier versions remove it when they open the

@@ -1,4 +1,4 @@
-/** Rebuilds a closed segment from its intact batches and those of other replicas (ADR 37). */
+/** Rebuilds a closed segment from its intact batches and those of other replicas (ADR 6). */
 import { joinPath } from "../../lib/fs/files.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import { savedRangeName } from "../recovery/corruption.ts";

@@ -1,4 +1,4 @@
-/** Verifies all logs of a log directory in the background, at a limited rate (ADR 37). */
+/** Verifies all logs of a log directory in the background, at a limited rate (ADR 6). */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";

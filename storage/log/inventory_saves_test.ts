@@ -1,4 +1,4 @@
-/** Tests when an open log writes its inventory, and what it records about repairs (ADR 37). */
+/** Tests when an open log writes its inventory, and what it records about repairs (ADR 6). */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { readInventories, removeInventory, replaceInventory } from "../integrity/inventory.ts";

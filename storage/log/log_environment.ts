@@ -7,7 +7,7 @@ import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { TopicPartition } from "../topic_partition.ts";
 
-/** Verifies and repairs the logs of a broker (ADR 37). */
+/** Verifies and repairs the logs of a broker (ADR 6). */
 export interface RepairService {
   /** Verifies the segments that are suspect or new, and repairs any damage, in the background. */
   check(log: PartitionLog): void;

@@ -1,4 +1,4 @@
-/** Keeps the inventory of an open log up to date, and reports suspected corruption (ADR 37). */
+/** Keeps the inventory of an open log up to date, and reports suspected corruption (ADR 6). */
 import type { Timer } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";

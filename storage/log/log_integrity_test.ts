@@ -1,4 +1,4 @@
-/** Tests how a log that keeps an inventory loads, reads and appends (ADR 37). */
+/** Tests how a log that keeps an inventory loads, reads and appends (ADR 6). */
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";

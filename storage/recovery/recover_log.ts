@@ -3,7 +3,7 @@
  * what a crash left incomplete (`LogLoader` and `LogSegment.recover` in Kafka).
  *
  * Unlike Kafka, it keeps every valid record. Corruption that a crash does not explain is reported
- * and left to a repair (ADR 6, ADR 37), and no batch of the log is modified.
+ * and left to a repair (ADR 6), and no batch of the log is modified.
  *
  * It does a lot of blocking I/O, so it should run in a dedicated thread. It can be aborted or
  * killed at any time, and the next run reaches the same result.

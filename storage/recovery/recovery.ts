@@ -43,7 +43,7 @@ export interface RecoveryJob extends ReplicaFacts, Pick<Facts, "isMirror" | "isC
   readonly nowMs: number;
 }
 
-/** What is known about a log that repairs corruption once it is open (ADR 37). */
+/** What is known about a log that repairs corruption once it is open (ADR 6). */
 export interface RepairInput {
   readonly inventory: Inventory | null;
   readonly leaderEpochMax?: number;

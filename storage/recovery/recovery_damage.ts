@@ -1,4 +1,4 @@
-/** Records the corruption that recovery leaves for the open log to repair (ADR 37). */
+/** Records the corruption that recovery leaves for the open log to repair (ADR 6). */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { ANY_GAPS, type Inventory, replaceInventory } from "../integrity/inventory.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides what happens to a damaged log. Startup, crash recovery and repair only collect evidence
- * and perform the action (ADR 61). The rule is to serve whatever is provably intact, to report what
+ * and perform the action (ADR 6). The rule is to serve whatever is provably intact, to report what
  * is gone, and to discard valid batches only if no client can depend on them.
  */
 import { invariant } from "../../lib/invariant.ts";
@@ -90,7 +90,7 @@ export type Row = readonly [
 /** The first matching row applies. */
 // deno-fmt-ignore
 export const RECOVERY_TABLE = [
-  // The later batches may exist nowhere else, so a range that no crash explains is repaired (ADR 37).
+  // The later batches may exist nowhere else, so a range that no crash explains is repaired (ADR 6).
   ["invalid",  { isKnown: true },                                             "repair"],
   ["invalid",  { canRepair: true, isLogEnd: false, isFsynced: true },         "repair"],
   ["invalid",  { canRepair: true, precedesCommitted: true },                  "repair"],

@@ -53,7 +53,7 @@ export interface SegmentEnvironment {
   readonly repairs?: object;
 }
 
-/** The open log that verifies and repairs the segments (ADR 37). */
+/** The open log that verifies and repairs the segments (ADR 6). */
 export interface SegmentOwner {
   /** Called after a segment was marked for verification or repair. */
   onSuspect(): void;

@@ -1,4 +1,4 @@
-/** What is known about the integrity of a segment (ADR 37). */
+/** What is known about the integrity of a segment (ADR 6). */
 import { UncheckedChunks } from "./unchecked_chunks.ts";
 import { invariant } from "../../lib/invariant.ts";
 import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";

@@ -1,4 +1,4 @@
-/** A `TestLog` that has an inventory and can be repaired, like the logs of a broker (ADR 37). */
+/** A `TestLog` that has an inventory and can be repaired, like the logs of a broker (ADR 6). */
 import type { FetchCopy } from "../integrity/repair_segment.ts";
 import { verifySegment } from "../integrity/verify_log.ts";
 import type { LogConfig } from "../log/log_config.ts";

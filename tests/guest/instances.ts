@@ -5,7 +5,7 @@ import { blocksUnder } from "../support/guides/code_blocks.ts";
 import type { Guest } from "./guest.ts";
 import { DEPLOY, KCAT, numbers, Operator } from "./operator.ts";
 
-const RECIPE = "docs/reference/many-cores.md";
+const RECIPE = "docs/operate/many-cores.md";
 const RECORDS = 100;
 
 const [, CLUSTER] = blocksUnder("docs/operate/cluster.md", "On three machines");

@@ -132,7 +132,7 @@ const CATEGORIES: readonly MetricCategory[] = [
   {
     title: "Job queues",
     note: "One node reports each queue that has a topic of delayed jobs. See " +
-      "[Scale workers from zero](libraries.md#scale-workers-from-zero).",
+      "[Scale workers from zero](../develop/queue-details.md#scale-workers-from-zero).",
     metrics: [OVERDUE_JOBS],
   },
   { title: "Security", metrics: Object.values(SECURITY_METRICS) },

@@ -16,7 +16,7 @@ export type MigrationStatus = NonNullable<PeersReport["migration"]> & {
 const NO_ROLLBACK = "A rollback to Apache Kafka is then no longer guaranteed.";
 
 const QUORUM_CHANGED = "the quorum is no longer static: kraft.version is 1, which overrides " +
-  "controller.quorum.voters. See docs/reference/mixed-clusters.md#a-static-quorum-that-became-dynamic";
+  "controller.quorum.voters. See docs/start/migration-details.md#a-static-quorum-that-became-dynamic";
 
 /** Returns null if only Kafka and earlier releases have responded. */
 export function migrationStatus(reports: readonly PeersReport[]): MigrationStatus | null {

@@ -1,4 +1,4 @@
-/** `zookeeper-server-start` only opens the client port, which Testcontainers waits for (ADR 54). */
+/** `zookeeper-server-start` only opens the client port, which Testcontainers waits for (ADR 31). */
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { parseProperties } from "../../../lib/text/properties.ts";
 import { type Command, ExitCode, onlyArgument } from "../../command.ts";

@@ -1,4 +1,4 @@
-/** Warns of changes that discard a queue's delayed jobs, or leave them behind (ADR 64). */
+/** Warns of changes that discard a queue's delayed jobs, or leave them behind (ADR 48). */
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { queueOfDelayed } from "../../../protocol/delayed_jobs.ts";
 import { ifAvailable } from "../../availability.ts";

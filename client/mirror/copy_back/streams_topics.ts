@@ -1,4 +1,4 @@
-/** Translates the topic IDs and the ends of the changelogs and outputs in the commits of `takhin/streams` (ADR 43). */
+/** Translates the topic IDs and the ends of the changelogs and outputs in the commits of `takhin/streams` (ADR 41). */
 import {
   decodeStreamsCommit,
   encodeStreamsCommit,

@@ -1,4 +1,4 @@
-/** Reads a record file: CSV, JSON Lines, a JSON array or a sequence of JSON objects. See docs/reference/record-files.md. */
+/** Reads a record file: CSV, JSON Lines, a JSON array or a sequence of JSON objects. See docs/develop/record-files.md. */
 import { TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { excerpt, ReadContext } from "./context.ts";
 import { DetectingReader } from "./format.ts";

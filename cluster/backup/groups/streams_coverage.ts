@@ -1,4 +1,4 @@
-/** Decides whether the restored logs let a set of tasks resume from a point with exact state (ADR 43). */
+/** Decides whether the restored logs let a set of tasks resume from a point with exact state (ADR 41). */
 import { topicKey } from "../../../protocol/data/streams_commit.ts";
 import type { RestoredLog } from "./restored_log.ts";
 import type { Point, StreamsHistory } from "./streams_history.ts";

@@ -1,4 +1,4 @@
-/** Returns a streams application to its last commit that the restored logs cover, or records its gap (ADR 43). */
+/** Returns a streams application to its last commit that the restored logs cover, or records its gap (ADR 41). */
 import {
   encodeStreamsCommit,
   gapMessage,

@@ -1,4 +1,4 @@
-/** Handles the brokers' reports of delayed writes on the active controller, and acts on them (ADR 70). */
+/** Handles the brokers' reports of delayed writes on the active controller, and acts on them (ADR 69). */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { type Clock, every, type Timer } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";

@@ -1,4 +1,4 @@
-/** The controller operation that moves leadership away from a slow or unreachable broker (ADR 70). */
+/** The controller operation that moves leadership away from a slow or unreachable broker (ADR 69). */
 import type { Steps } from "../../../lib/async/steps.ts";
 import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
 import { partitionKey } from "../../../protocol/partition_key.ts";

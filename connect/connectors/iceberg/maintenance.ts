@@ -1,4 +1,4 @@
-/** Keeps the metadata and the small files of the sink's tables bounded, or warns that they grow (ADR 80). */
+/** Keeps the metadata and the small files of the sink's tables bounded, or warns that they grow (ADR 65). */
 import { LRUCache } from "lru-cache";
 import type { SinkTaskContext } from "../../plugins/plugin.ts";
 import { messageOf } from "../../../lib/error_message.ts";

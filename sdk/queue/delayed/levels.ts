@@ -1,4 +1,4 @@
-/** Decides where and how long a delayed job waits (ADR 64). Only the first jobs of a level need to be in memory. */
+/** Decides where and how long a delayed job waits (ADR 48). Only the first jobs of a level need to be in memory. */
 import { isDate } from "node:util/types";
 import { DUE_HEADER, dueTimeOf, holdMs, remainingMsMin } from "../../../protocol/delayed_jobs.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";

@@ -1,4 +1,4 @@
-/** The overdue jobs of each queue (ADR 64), which an autoscaler needs while no worker runs. */
+/** The overdue jobs of each queue (ADR 48), which an autoscaler needs while no worker runs. */
 import { countDelayedJobs } from "../../../client/admin/delayed_jobs.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { forEachInSteps } from "../../../lib/async/steps.ts";

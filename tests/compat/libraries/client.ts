@@ -31,7 +31,7 @@ export async function runClientIntegrations(
   project: InstalledProject,
   bootstrap: string,
 ): Promise<void> {
-  const page = await Deno.readTextFile(`${PROJECT}/docs/develop/client-integrations.md`);
+  const page = await Deno.readTextFile(`${PROJECT}/docs/develop/client-details.md`);
   const files: string[] = [];
   for (const [, file, source] of page.matchAll(/^```ts\n\/\/ (\S+)\n([^]*?)^```/gm)) {
     await project.write(file, source.replaceAll("localhost:9092", bootstrap));

@@ -9,7 +9,7 @@ import { compatFile } from "../paths.ts";
 const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20 @tsconfig/strictest@2.0.9";
 const BUNDLER = `esbuild@${packageJson.devDependencies.esbuild}`;
 const OPTIONAL_PACKAGES = "lmdb@3.5.9 zod@4.6.7";
-/** The examples in docs/develop/client-integrations.md use these. */
+/** The examples in docs/develop/client-details.md use these. */
 const FRAMEWORKS =
   "@nestjs/common@11.2.16 @nestjs/core@11.2.16 reflect-metadata@0.2.2 rxjs@7.8.2 " +
   "@opentelemetry/api@1.9.1 @opentelemetry/sdk-trace-node@2.12.2";

@@ -70,12 +70,12 @@ export type Cases = Readonly<Record<string, Case>>;
 
 const STOPS_AT_GAP: Difference = {
   deviations: ["fetch fails", "timestamp lookup fails"],
-  reason: "only the operator accepts a gap after intact records (ADR 6, ADR 61)",
+  reason: "only the operator accepts a gap after intact records (ADR 6)",
 };
 
 const STOPS_AT_START: Difference = {
   deviations: ["fetch fails", "timestamp lookup fails"],
-  reason: "the rest of a compacted log would look like a complete table (ADR 61)",
+  reason: "the rest of a compacted log would look like a complete table (ADR 6)",
 };
 
 const OLD_SEGMENTS = Object.entries({

@@ -203,7 +203,7 @@ export class ScriptedCluster {
       timeoutMs: ELECTION_TIMEOUT_MS,
       topics: [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }],
     });
-    // After a restart, a follower's report that the node is unreachable must expire first (ADR 70).
+    // After a restart, a follower's report that the node is unreachable must expire first (ADR 69).
     await this.until(`node ${replicas[0]} is available to lead ${topic}`, async () => {
       const { replicaElectionResults: [result] } = await client.request(ElectLeaders, 2, {
         timeoutMs: ELECTION_TIMEOUT_MS,

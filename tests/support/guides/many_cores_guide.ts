@@ -1,5 +1,5 @@
 /**
- * Follows docs/reference/many-cores.md without systemd. Each machine is a directory and a boot ID. Its brokers run in
+ * Follows docs/operate/many-cores.md without systemd. Each machine is a directory and a boot ID. Its brokers run in
  * this process, from the files that the guide's commands create.
  */
 import { run } from "../../../cli/testing/run.ts";
@@ -14,7 +14,7 @@ import { PROJECT } from "../processes/spawn.ts";
 import type { TemporaryDirectory } from "../temporary_directory.ts";
 import { blocksUnder } from "./code_blocks.ts";
 
-export const RECIPE = "docs/reference/many-cores.md";
+export const RECIPE = "docs/operate/many-cores.md";
 
 const [, CLUSTER] = blocksUnder("docs/operate/cluster.md", "On three machines");
 const [INSTALL] = blocksUnder(RECIPE, "1. Install the template");

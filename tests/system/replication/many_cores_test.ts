@@ -1,4 +1,4 @@
-/** Runs docs/reference/many-cores.md on three machines. `tests/guest/instances.ts` runs it under systemd. */
+/** Runs docs/operate/many-cores.md on three machines. `tests/guest/instances.ts` runs it under systemd. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { waitFor } from "../../../lib/testing/wait.ts";

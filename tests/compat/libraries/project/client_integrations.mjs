@@ -1,4 +1,4 @@
-/** Uses the compiled examples of docs/develop/client-integrations.md. The argument is the broker's address. */
+/** Uses the compiled examples of docs/develop/client-details.md. The argument is the broker's address. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Writable } from "node:stream";

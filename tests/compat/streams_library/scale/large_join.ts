@@ -20,7 +20,7 @@ const CUSTOMERS = 10_000;
 const HOT_ORDERS = 100_000;
 const MIB = 1024 * 1024;
 
-/** The bound that docs/reference/libraries.md gives. */
+/** The bound that docs/streams/time.md gives. */
 const PROCESS_BYTES = 400 * MIB;
 const ENTRY_BYTES = 100;
 const PAYLOAD_FACTOR = 2;

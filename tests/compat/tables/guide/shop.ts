@@ -110,7 +110,7 @@ export class Shop implements AsyncDisposable {
     await this.database.query(remedy.split("`")[1]);
   }
 
-  /** Follows the steps in docs/reference/postgres-connectors.md. */
+  /** Follows the steps in docs/connect/postgres-source-details.md. */
   async upgrade(): Promise<void> {
     const { node, postgres } = this;
     const offset = async () =>

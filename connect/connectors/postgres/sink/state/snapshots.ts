@@ -1,5 +1,5 @@
 /**
- * Replaces a table's rows when its source repeats a snapshot (ADR 51). The snapshot starts with a marker
+ * Replaces a table's rows when its source repeats a snapshot (ADR 50). The snapshot starts with a marker
  * in every partition. The first marker that any task reads empties the table, and from then on the
  * records before the other markers are superseded.
  */

@@ -1,6 +1,6 @@
 /**
  * Stores what a connector's tasks must share and keep across restarts, in a table of the target
- * database (ADR 51). The table is created on first use, which most sinks never reach.
+ * database (ADR 50). The table is created on first use, which most sinks never reach.
  */
 import { type PostgresConnection, quoteLiteral } from "../../connection.ts";
 import { withLock } from "../transaction.ts";
