@@ -51,6 +51,13 @@ export function withGenerated(page: string, text: string): string {
   return `${page.slice(0, start)}${START_MARKER}\n${NOTICE}\n\n${text}\n\n${page.slice(end)}`;
 }
 
+/** Returns the handwritten parts of a page. */
+export function withoutGenerated(page: string): string {
+  const start = page.indexOf(START_MARKER);
+  if (start < 0) return page;
+  return page.slice(0, start) + page.slice(page.indexOf(END_MARKER) + END_MARKER.length);
+}
+
 if (import.meta.main) {
   Deno.writeTextFileSync(KAFKA_ERROR_TYPES.path, KAFKA_ERROR_TYPES.text);
   for (const [path, generate] of GENERATED) {

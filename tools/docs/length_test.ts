@@ -1,21 +1,22 @@
-import { readdirSync } from "node:fs";
+import { sumOf } from "../../lib/collections/sum.ts";
 import { assert } from "../../lib/testing/assert.ts";
+import { withoutGenerated } from "./generate.ts";
+import { PAGES, read } from "./repository_files.ts";
 
-const GUIDES = ["start", "concepts", "develop", "streams", "connect", "operate", "security"];
-const GUIDE_WORDS_MAX = 65_500;
+/** One limit for all pages, because a limit for some of them only moves text to the others. */
+const HANDWRITTEN_WORDS_MAX = 118_000;
 
-function wordsOf(guide: string): string[] {
-  const directory = new URL(`../../docs/${guide}/`, import.meta.url);
-  return readdirSync(directory, { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".md"))
-    .flatMap((path) => Deno.readTextFileSync(new URL(path, directory)).match(/\S+/g) ?? []);
-}
+/** `deno task bench` generates these pages. */
+const BENCHMARK_PAGE = /^bench\/[A-Z]+\.md$/;
 
-Deno.test("manual: the guides stay within their word limit", () => {
-  const count = GUIDES.flatMap(wordsOf).length;
+const wordCount = (text: string): number => text.match(/\S+/g)?.length ?? 0;
+
+Deno.test("manual: the handwritten Markdown stays within its word limit", () => {
+  const pages = PAGES.filter((path) => !BENCHMARK_PAGE.test(path));
+  const count = sumOf(pages, (path) => wordCount(withoutGenerated(read(path))));
   assert(
-    count <= GUIDE_WORDS_MAX,
-    `The guides have ${count} words, but the limit is ${GUIDE_WORDS_MAX}. ` +
-      "Delete repeated text, or move rare cases to the reference.",
+    count <= HANDWRITTEN_WORDS_MAX,
+    `The handwritten pages have ${count} words, but the limit is ${HANDWRITTEN_WORDS_MAX}. ` +
+      "Delete text that is repeated or gives the reader nothing to do, and do not compress the rest.",
   );
 });

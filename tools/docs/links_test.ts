@@ -1,48 +1,14 @@
+import { posix } from "node:path";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { extractAnchors, extractPagePaths, extractRelativeLinks } from "./links.ts";
+import { FILES, PAGES, read, resolves, ROOT } from "./repository_files.ts";
 
-const ROOT = new URL("../../", import.meta.url);
 const INDEX = "docs/README.md";
+const ADR_INDEX = "docs/adr/README.md";
 
-/** Directories that hold no files written for this project. */
-const SKIPPED = new Set([
-  ".git",
-  ".cache",
-  "node_modules",
-  "coverage",
-  "dist",
-  "assets",
-]);
-
-const TEXT_FILE = /\.(md|tsx?|m?js|json|ya?ml|proto|sh|py|java|go|service)$|(^|\/)Dockerfile$/;
-
-function* textFiles(directory = ""): Generator<string> {
-  for (const { name, isDirectory, isFile } of Deno.readDirSync(new URL(directory, ROOT))) {
-    const path = directory + name;
-    if (isDirectory && !SKIPPED.has(name)) yield* textFiles(`${path}/`);
-    else if (isFile && TEXT_FILE.test(path)) yield path;
-  }
-}
-
-const FILES = [...textFiles()];
-const PAGES = FILES.filter((path) => path.endsWith(".md"));
-
-function read(path: string): string {
-  return Deno.readTextFileSync(new URL(path, ROOT));
-}
-
-/** Whether the file exists and, if it is a Markdown page, has the URL's anchor. */
-function resolves(url: URL): boolean {
-  if (!url.href.startsWith(ROOT.href)) return false;
-  try {
-    Deno.statSync(url);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
-  }
-  if (url.hash === "" || !url.pathname.endsWith(".md")) return true;
-  return extractAnchors(Deno.readTextFileSync(url)).has(decodeURIComponent(url.hash.slice(1)));
-}
+/** Such a page only keeps a released link working. */
+const isForwardingPage = (page: string): boolean =>
+  read(page).startsWith("# This page has moved\n");
 
 Deno.test("links: every relative link and anchor in a Markdown file resolves", () => {
   assert(PAGES.includes("README.md") && PAGES.includes(INDEX));
@@ -62,12 +28,35 @@ Deno.test("links: every manual page and anchor that a file mentions by path exis
   assertEquals(broken.map(({ file, path }) => `${file}: ${path}`), []);
 });
 
-Deno.test("links: the index lists every page of the manual", () => {
+Deno.test("links: an index lists every page of the manual", () => {
   const listed = new Set(
-    extractRelativeLinks(read(INDEX)).map((link) => `docs/${link.split("#")[0]}`),
+    [INDEX, ADR_INDEX].flatMap((index) =>
+      extractRelativeLinks(read(index)).map((link) => posix.join(posix.dirname(index), link))
+    ),
   );
   const manual = PAGES.filter((page) => page.startsWith("docs/") && page !== INDEX);
-  assertEquals(manual.filter((page) => !listed.has(page)), []);
+  assertEquals(manual.filter((page) => !listed.has(page) && !isForwardingPage(page)), []);
+});
+
+Deno.test("links: no page links to a forwarding page", () => {
+  const links = PAGES.flatMap((page) =>
+    extractRelativeLinks(read(page)).map((link) => ({
+      page,
+      target: posix.join(posix.dirname(page), link.split("#")[0]),
+    }))
+  );
+  const forwardingPages = PAGES.filter(isForwardingPage);
+  assertEquals(links.filter(({ target }) => forwardingPages.includes(target)), []);
+});
+
+Deno.test("links: every ADR that a file cites by number exists", () => {
+  const numbers = PAGES.flatMap((page) => /^docs\/adr\/0*(\d+)-/.exec(page)?.[1] ?? []);
+  const unknown = FILES.flatMap((file) =>
+    Array.from(read(file).matchAll(/\bADR (\d+)\b/g))
+      .filter(([, number]) => !numbers.includes(number))
+      .map(([citation]) => `${file}: ${citation}`)
+  );
+  assertEquals(unknown, []);
 });
 
 Deno.test("resolves: rejects a missing file, a missing anchor and a path outside the repository", () => {

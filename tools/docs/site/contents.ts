@@ -12,7 +12,8 @@ export interface Chapter {
   readonly entries: readonly Entry[];
 }
 
-const ENTRY = /^(?:-|\d+\.) +\[(.+?)\]\((.+?)\)(?:: (.+))?$/gm;
+/** A page of details is indented below its guide. */
+const ENTRY = /^ *- +\[(.+?)\]\((.+?)\)(?:: (.+))?$/gm;
 
 /** Returns a chapter for each subheading that is followed by a list of links. */
 export function parseContents(index: string): Chapter[] {

@@ -33,7 +33,7 @@ export function processTerm(word: string): string | null {
 export function boostDocument(id: string, term: string, section: { titles: string[] }): number {
   const isIntroduction = section.titles.length === 0;
   const boost = isIntroduction ? 2 : 1;
-  if (/\/(adr|internals)\/[^/]+\.html/.test(id)) return boost * 0.15;
+  if (/\/(adr|internals)\/([^/]+\.html|#)/.test(id)) return boost * 0.15;
   if (/\/(reference|project|bench)\/[^/]+\.html/.test(id) && !term.startsWith(".")) {
     return boost * 0.5;
   }
