@@ -38,15 +38,12 @@ const SHARED_OPTIONS = [
     .map(([name, option]) => ({ reference: code(`--${name}`), options: { [name]: option } })),
 ];
 
-function optionTable(options: readonly (readonly [name: string, option: Option])[]): string {
-  return table(
-    ["Option", "Description"],
-    options.map(([name, { letter, value, summary, repeated }]) => [
-      (letter === undefined ? "" : `${code(`-${letter}`)}, `) +
-      code(`--${name}${value === undefined ? "" : ` ${value}`}`),
-      escapeText(summary) + (repeated ? " (repeatable)" : ""),
-    ]),
-  );
+function optionList(options: readonly (readonly [name: string, option: Option])[]): string {
+  return options.map(([name, { letter, value, summary, repeated }]) => {
+    const short = letter === undefined ? "" : `${code(`-${letter}`)}, `;
+    const long = code(`--${name}${value === undefined ? "" : ` ${value}`}`);
+    return `- ${short}${long}: ${escapeText(summary)}${repeated ? " (repeatable)" : ""}`;
+  }).join("\n");
 }
 
 /** Renders terminal help as Markdown. Each run of indented lines becomes a code block. */
@@ -62,7 +59,7 @@ function commandSection({ name, summary, usage, options, notes = "" }: Command):
   const references = [];
   for (const shared of SHARED_OPTIONS) {
     const entries = Object.entries(shared.options);
-    // A command that words one option of a group differently lists the group in its own table.
+    // A command that words one option of a group differently lists the group in its own section.
     if (entries.some(([key, option]) => specific.get(key) !== option)) continue;
     for (const [key] of entries) specific.delete(key);
     references.push(shared.reference);
@@ -72,7 +69,7 @@ function commandSection({ name, summary, usage, options, notes = "" }: Command):
     `${escapeText(summary)}.` +
     (references.length > 0 ? ` Accepts ${new Intl.ListFormat("en").format(references)}.` : ""),
     `\`\`\`text\n${PROGRAM} ${usage}\n\`\`\``,
-    ...specific.size > 0 ? [optionTable([...specific])] : [],
+    ...specific.size > 0 ? [optionList([...specific])] : [],
     ...formatNotes(notes),
   ].join("\n\n");
 }
@@ -97,10 +94,10 @@ export function cliReference(): string {
     table(["Code", "Meaning"], exitCodes),
     "## Shared options",
     "Each command lists the shared options that it accepts.",
-    optionTable(Object.entries(COMMON_FLAGS)),
+    optionList(Object.entries(COMMON_FLAGS)),
     ...Object.entries(OPTION_GROUPS).flatMap(([title, options]) => [
       `### ${title[0].toUpperCase()}${title.slice(1)}`,
-      optionTable(Object.entries(options)),
+      optionList(Object.entries(options)),
     ]),
     "## Commands",
     ...COMMANDS.map(commandSection),

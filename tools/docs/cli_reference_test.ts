@@ -6,7 +6,7 @@ import { anchorOf } from "./markdown.ts";
 const [[INTRODUCTION, ...GROUPS], [, ...SECTIONS]] = cliReference().split("\n## Commands\n")
   .map((part) => part.split("\n### "));
 
-const rowsOf = (text: string) => text.split("\n").filter((line) => line.startsWith("| `-"));
+const rowsOf = (text: string) => text.split("\n").filter((line) => line.startsWith("- `-"));
 
 /** Returns the option rows of a command's section, and the shared rows that it refers to. */
 function optionRows(section: string): string[] {
@@ -16,7 +16,7 @@ function optionRows(section: string): string[] {
     ...GROUPS.filter((group) => summary.includes(`(#${anchorOf(group.split("\n")[0])})`)).flatMap(
       rowsOf,
     ),
-    ...rowsOf(INTRODUCTION).filter((row) => summary.includes(row.split(" ")[1])),
+    ...rowsOf(INTRODUCTION).filter((row) => summary.includes(row.split(/[ :]/)[1])),
   ].map((row) => row.replaceAll("\\", ""));
 }
 

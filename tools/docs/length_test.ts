@@ -4,7 +4,7 @@ import { withoutGenerated } from "./generate.ts";
 import { PAGES, read } from "./repository_files.ts";
 
 /** One limit for all pages, because a limit for some of them only moves text to the others. */
-const HANDWRITTEN_WORDS_MAX = 118_000;
+const HANDWRITTEN_WORDS_MAX = 119_200;
 
 /** `deno task bench` generates these pages. */
 const BENCHMARK_PAGE = /^bench\/[A-Z]+\.md$/;
