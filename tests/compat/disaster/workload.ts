@@ -5,7 +5,7 @@ import { connectionConfig } from "../../support/connect/cdc/connection_config.ts
 import { appendLines, fileSource, waitForValues } from "../../support/connect/connect_node.ts";
 import type { PostgresServer } from "../../support/connect/postgres.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
-import { waitForObjects } from "../../support/s3_objects.ts";
+import { waitForObjects } from "../../support/connect/s3_objects.ts";
 import type { S3Server } from "../../support/s3_server.ts";
 import type { SecuredCluster } from "./secured_cluster.ts";
 

@@ -10,7 +10,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import type { Configs } from "../../../server/local_cluster/node_configs.ts";
 import { committedValues } from "../../support/client/topic_contents.ts";
 import { fileSource } from "../../support/connect/connect_node.ts";
-import { waitForObjects } from "../../support/s3_objects.ts";
+import { waitForObjects } from "../../support/connect/s3_objects.ts";
 import type { S3Server } from "../../support/s3_server.ts";
 import { addTopics } from "../../support/topics.ts";
 import { type MixedCluster, WAIT_TIMEOUT_MS } from "./cluster.ts";

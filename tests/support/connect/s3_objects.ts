@@ -1,8 +1,8 @@
 /** Reads the objects that a sink has written to the S3 server. */
-import { listPages } from "../../lib/object_store/object_store.ts";
-import { S3Store } from "../../lib/object_store/s3/s3_store.ts";
-import { eventually } from "../../lib/testing/wait.ts";
-import type { S3Server } from "./s3_server.ts";
+import { listPages } from "../../../lib/object_store/object_store.ts";
+import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import type { S3Server } from "../s3_server.ts";
 
 /** Waits for at least `count` objects below `prefix`, and returns their contents in key order. */
 export async function waitForObjects(
