@@ -4,6 +4,7 @@ import { KAFKA, Results, TAKHIN } from "../results.ts";
 import { OTHER_TARGETS, STANDING_TARGETS } from "../targets.ts";
 import { targetOutcomes, type Verdict } from "./outcomes.ts";
 import { readExplanations, readReport } from "./report.ts";
+import { kafkaWins } from "./summary.ts";
 
 function produce(ours: readonly number[], theirs: readonly number[] = []): Section[] {
   const results = new Results("Produce", "");
@@ -39,6 +40,12 @@ Deno.test("published targets: each has a stored result, and each miss has a caus
   for (const { label, verdict } of outcomes) {
     assert(verdict !== "missed" || explained.includes(label), `missed.yaml lacks "${label}"`);
   }
+});
+
+Deno.test("published results: each of Kafka's wins has a cause", async () => {
+  const { sections } = await readReport();
+  const explanations = await readExplanations();
+  assertEquals(kafkaWins(sections).filter(({ title }) => !(title in explanations)), []);
 });
 
 Deno.test("published targets: each bound is the one that its part recorded", async () => {

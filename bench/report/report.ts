@@ -95,6 +95,7 @@ function extrasMarkdown({ sections }: Report): string {
   return [
     "# Additional benchmarks\n",
     "These parts run separately from the [main comparison](RESULTS.md), with the same method. " +
+    "The machine's speed varies between runs, so compare figures only within a table. " +
     "`deno task bench --show` prints their complete workloads and figures.\n",
     ...tables,
   ].join("\n");

@@ -49,7 +49,11 @@ export const HEADLINES: readonly Selection[] = [
       ["Writes within 5 s", FAULTS, "writes within 5 s, default configs"],
       ["Writes within 2 s", FAULTS, "writes within 2 s, default configs"],
       ["Within 5 s, with `flush.messages=1`", FAULTS, "writes within 5 s, flush.messages=1"],
-      ["Lost", FAULTS, "acknowledged records lost or unreadable"],
+      [
+        "Lost, including to retention after a clock step",
+        FAULTS,
+        "acknowledged records lost or unreadable",
+      ],
     ],
   },
 ];

@@ -41,9 +41,13 @@ export function summaryMarkdown(sections: Sections): string {
   ].join("\n");
 }
 
+export function kafkaWins(sections: Sections): { title: string; name: string }[] {
+  return comparisons(sections).filter(({ winner }) => winner === "reference");
+}
+
 /** Returns no text if Kafka wins nowhere. */
 export function kafkaWinsMarkdown(sections: Sections, explanations: Explanations): string[] {
-  const wins = comparisons(sections).filter(({ winner }) => winner === "reference");
+  const wins = kafkaWins(sections);
   const rows = wins.map(({ title, name }): SelectedRow => [`${title}, ${name}`, title, name]);
   const selection = { title: "Figure", reference: APACHE_KAFKA, omitsWinner: true, rows } as const;
   const table = selectionTable(selection, sections);
