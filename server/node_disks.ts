@@ -53,6 +53,8 @@ export class NodeDisks {
   private readonly removals: IsrRemovals;
   private isServing = false;
   private metadataStuckMs = 0;
+  /** Whether an ISR removal has revealed an election since the metadata log got stuck. */
+  private hasStaleLeaderEpoch = false;
   private isMetadataStale = false;
   /** Set only if fencing this broker leaves no partition without a leader. */
   private wantsFence = false;
@@ -67,6 +69,7 @@ export class NodeDisks {
       ...shared,
       brokerEpoch: () => control.lifecycle.brokerEpoch,
       alterPartition: (request) => control.channel.request(AlterPartition, request),
+      onStaleLeaderEpoch: () => this.hasStaleLeaderEpoch = true,
     });
     this.pressure = new DiskPressure({
       ...shared,
@@ -75,6 +78,7 @@ export class NodeDisks {
         brokers: options.peers.brokers,
         reserveBytesOf: (totalBytes) => disks.reserveBytesOf(totalBytes),
       }),
+      isMetadataStuck: () => this.metadataStuckMs > 0,
       leaveIsr: (partition) => this.removals.request(partition, IsrRemoval.UNWRITABLE),
     });
     const { loader } = options.metadata;
@@ -131,13 +135,15 @@ export class NodeDisks {
   }
 
   /**
-   * A suspended replica proves that the controller has committed a change that this node cannot store,
-   * and so that the other nodes' disks are working.
+   * A suspended replica or a stale leader epoch proves that the controller has committed a change that
+   * this node cannot store, and so that the other nodes' disks are working.
    */
   private updateStaleness(isMetadataStuck: boolean): void {
     const { replicas, control } = this.options;
     const partitions = isMetadataStuck ? [...replicas().openPartitions] : [];
-    this.isMetadataStale = partitions.some((each) => this.pressure.isSuspended(each));
+    this.hasStaleLeaderEpoch &&= this.metadataStuckMs > 0;
+    this.isMetadataStale = this.hasStaleLeaderEpoch ||
+      partitions.some((each) => this.pressure.isSuspended(each));
     this.wantsFence = this.isMetadataStale &&
       !partitions.some(({ isLeader, isrSize }) => isLeader && isrSize === 1);
     control.lifecycle.setStalled(this.wantsFence);

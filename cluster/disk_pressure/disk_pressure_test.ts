@@ -7,13 +7,13 @@ import { errorOf } from "../testing/test_moves.ts";
 import { partition, removal, TestReplicas, topic } from "../testing/test_replicas.ts";
 import { DiskFullError, DiskPressure } from "./disk_pressure.ts";
 
-/** Returns a leader on a full disk that has rejected a write, and so is leaving the ISR. */
-function leavingIsr() {
+/** Returns a leader whose ISR removals commit once `commitRemoval` is called. */
+function leaderOn(space: object, isMetadataStuck = () => false) {
   const node = new TestReplicas().start(topic("t"), partition(0, 1, { replicas: [1, 2, 3] }));
   const leader = node.replicas.require("t", 0);
   const { clock } = node.logs;
   const watchdog = { isTimedOut: false };
-  const disk = { space: { isFull: true, admitProduced: () => false }, watchdog };
+  const disk = { space, watchdog };
   const response = Promise.withResolvers<boolean>();
   const pressure = new DiskPressure({
     nodeId: 1,
@@ -23,15 +23,34 @@ function leavingIsr() {
     disks: { all: [disk], at: () => disk } as unknown as Disks,
     peers: { countWithSpace: () => Promise.resolve(2) },
     partitions: () => [leader],
+    isMetadataStuck,
     leaveIsr: () => response.promise,
   });
-  assertThrows(() => pressure.admitProduced(leader, 1), DiskFullError, "t-0 on broker 1 is full");
   const commitRemoval = () => {
     response.resolve(true);
     return settle();
   };
   return { node, leader, watchdog, pressure, commitRemoval };
 }
+
+/** Returns a leader on a full disk that has rejected a write, and so is leaving the ISR. */
+function leavingIsr() {
+  const fixture = leaderOn({ isFull: true, admitProduced: () => false });
+  const { leader, pressure } = fixture;
+  assertThrows(() => pressure.admitProduced(leader, 1), DiskFullError, "t-0 on broker 1 is full");
+  return fixture;
+}
+
+Deno.test("DiskPressure: an idle replica on a healthy disk is suspended while the metadata log is stuck", async () => {
+  let isStuck = false;
+  const { leader, pressure, commitRemoval } = leaderOn({ isFull: false }, () => isStuck);
+  await commitRemoval();
+  for (isStuck of [false, true, true, false]) {
+    pressure.check();
+    await settle();
+    assertEquals(pressure.isSuspended(leader), isStuck);
+  }
+});
 
 Deno.test("DiskPressure: a leader that has left the ISR redirects producers only if its disk has stalled", async () => {
   const { leader, watchdog, pressure, commitRemoval } = leavingIsr();

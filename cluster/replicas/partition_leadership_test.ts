@@ -79,9 +79,9 @@ Deno.test("Partition: commits wait for a joining follower until its current prop
   leader.host.fenced.add(2);
   leader.appendAndFlush("c");
   const [superseded, current] = leader.host.proposed;
-  superseded.rejected();
+  superseded.rejected("INELIGIBLE_REPLICA");
   assertEquals(leader.log.highWatermark, 2);
-  current.rejected();
+  current.rejected("INELIGIBLE_REPLICA");
   assertEquals(leader.log.highWatermark, 3);
   assertEquals(current.isOpen, false);
 });
@@ -206,7 +206,7 @@ Deno.test("Partition: an online leader commits once it stops waiting for a follo
   for (const { reason, change, commits } of cases) {
     const leader = leaderWith([1]);
     leader.fetch(2, 2);
-    leader.host.proposed[0].rejected();
+    leader.host.proposed[0].rejected("INELIGIBLE_REPLICA");
     leader.appendAndFlush("c");
     assertEquals(notifies(leader.partition, () => change(leader)), commits, reason);
     assertEquals(leader.log.highWatermark, commits ? 3 : 2, reason);

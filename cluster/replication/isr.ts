@@ -5,6 +5,7 @@
  * the change, so the high watermark must wait for it. A leaving replica counts until the change is
  * committed.
  */
+import type { ErrorName } from "../../protocol/errors.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import type { IsrRemoval } from "../isr_removal.ts";
 
@@ -29,7 +30,7 @@ export interface IsrProposal {
   /** Called with the new partition state if the controller commits the change. */
   committed(state: CommittedIsr): void;
   /** Called if the controller rejects the change. */
-  rejected(): void;
+  rejected(error: ErrorName): void;
 }
 
 /** The partition state in a successful AlterPartition response. */

@@ -175,7 +175,7 @@ export class IsrProposals {
       error,
     });
     if (!DEFINITE_REJECTIONS.has(error) && proposal.removal === undefined) return false;
-    proposal.rejected();
+    proposal.rejected(error);
     return true;
   }
 

@@ -10,12 +10,17 @@ export interface RemovableReplica {
   readonly image: PartitionImage | null;
 }
 
+export interface IsrRemovalsOptions extends IsrProposalsOptions {
+  /** Called if the controller has committed an election that this broker has not applied. */
+  readonly onStaleLeaderEpoch?: () => void;
+}
+
 export class IsrRemovals {
   /** The queue is separate, because a removal must not replace a proposal that a leader waits for. */
   private readonly proposals: IsrProposals;
   private readonly inFlight = new Map<string, Promise<boolean>>();
 
-  constructor(options: IsrProposalsOptions) {
+  constructor(private readonly options: IsrRemovalsOptions) {
     this.proposals = new IsrProposals(options);
   }
 
@@ -45,7 +50,10 @@ export class IsrRemovals {
       removal,
       isOpen: true,
       committed: () => settle(true),
-      rejected: () => settle(false),
+      rejected: (error) => {
+        if (error === "FENCED_LEADER_EPOCH") this.options.onStaleLeaderEpoch?.();
+        settle(false);
+      },
     });
     return promise;
   }

@@ -237,7 +237,7 @@ Deno.test("WaitReporter: after eight removals, removes a demoted follower from t
     await fixture.advance(TICK_MS);
     assertEquals(fixture.leader.proposedIsrs.length, removals);
     assertEquals(fixture.sweeps, removals < 8 ? 0 : 1);
-    fixture.leader.host.proposed.at(-1)!.rejected();
+    fixture.leader.host.proposed.at(-1)!.rejected("INELIGIBLE_REPLICA");
   }
 });
 

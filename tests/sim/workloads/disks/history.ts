@@ -4,6 +4,7 @@
  */
 import { DEMOTION_KEY } from "../../../../cluster/slow_broker/rules.ts";
 import { DiskCapacity } from "../../../../lib/testing/disk_capacity.ts";
+import { FileSystemError } from "../../../../lib/testing/memory_files.ts";
 import { BALLAST_FILE } from "../../../../storage/space/ballast.ts";
 import type { Disk } from "../../../../storage/space/disks.ts";
 import type { PreparedCluster } from "../../clusters/prepared_cluster.ts";
@@ -36,6 +37,7 @@ export const DISK_FAULTS = [
   "deleteWhileDown",
   "stallOne",
   "stallAll",
+  "blockMetadata",
 ] as const;
 
 function diskOf({ broker }: Machine): Disk {
@@ -192,6 +194,24 @@ class DiskHistory {
     await this.sim.sleep(IO_TIMEOUT_MS);
     await workload.requireWrites();
     for (const resume of resumes) resume();
+  }
+
+  /** The first change that the node cannot store moves the leaders of another node, which is stopping. */
+  private async blockMetadata(machine: Machine): Promise<void> {
+    const { sim, workload } = this;
+    const other = sim.pick(this.machines.filter((each) => each !== machine));
+    const unblocked = Promise.withResolvers<void>();
+    sim.log(`node ${machine.id} has no space for its metadata log`);
+    const blocking = machine.failIo((operation, path) => {
+      const isBlocked = operation === "write" && /__cluster_metadata.*\.log$/.test(path);
+      return isBlocked ? new FileSystemError("ENOSPC", path) : null;
+    }, unblocked.promise);
+    await workload.require(`node ${other.id} has stopped`, () => other.stop().then(() => true));
+    await this.start([other]);
+    await workload.requireWrites();
+    await workload.requireNoStaleLeaders(machine.id);
+    unblocked.resolve();
+    await blocking;
   }
 
   private stall({ disk, id }: Machine, isWholeDisk = this.sim.chance(70)): () => void {
