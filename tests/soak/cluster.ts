@@ -52,11 +52,12 @@ broker.session.timeout.ms=180000
 controller.quorum.fetch.timeout.ms=30000
 controller.quorum.request.timeout.ms=30000
 auto.leader.rebalance.enable=false
+takhin.slow.broker.demotion.enable=false
 `;
 
 export type HttpCall = <T>(method: string, path: string, body?: unknown) => Promise<T>;
 
-export class SoakCluster {
+export class SoakCluster implements Disposable {
   private readonly httpPorts = [freePort(), freePort(), freePort()];
   private readonly clients = new Map<string, ClusterClient>();
   private ca = "";
@@ -126,5 +127,10 @@ export class SoakCluster {
       return isJson ? JSON.parse(text) : text;
     };
     return Object.assign(call, { [Symbol.dispose]: () => client.close() });
+  }
+
+  /** Closes the long-lived clients. The reader stops the nodes. */
+  [Symbol.dispose](): void {
+    for (const client of this.clients.values()) client[Symbol.dispose]();
   }
 }

@@ -70,7 +70,7 @@ function reportGrowth(samples: readonly Sample[]): string[] {
 async function soak(): Promise<string[]> {
   await Deno.mkdir(output, { recursive: true });
   await using reader = await GuideReader.create();
-  const cluster = new SoakCluster(reader);
+  using cluster = new SoakCluster(reader);
   await cluster.start(output, probeEnvironment(output));
   using stack = new DisposableStack();
   // A crash appears only on standard error.

@@ -29,7 +29,11 @@ function respond() {
 // The npm package's launcher runs on Node.js, and loads this file too.
 if (typeof Deno !== "undefined") {
   Deno.addSignalListener("SIGURG", respond);
-  // A node clears the environment of its child processes, and the service process may not write files.
+  // The service process is started without the permission to write files, and also revokes it.
+  const revoke = Deno.permissions.revokeSync.bind(Deno.permissions);
+  Deno.permissions.revokeSync = (permission) =>
+    permission.name === "write" ? Deno.permissions.querySync(permission) : revoke(permission);
+  // A node clears the environment of its child processes.
   Deno.Command = class extends Deno.Command {
     constructor(program, { args = [], env, ...options } = {}) {
       const isReadOnly = args.includes("--service-process");

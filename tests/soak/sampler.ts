@@ -1,9 +1,11 @@
 /** Measures the processes and the log directories of the soak's cluster. It needs Linux's /proc. */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { readProcFile } from "../../lib/os/proc_file.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { until } from "../../lib/testing/wait.ts";
 import { childrenOf } from "../support/processes/node_process.ts";
+import { outputOf } from "../support/processes/run.ts";
 import type { SoakCluster } from "./cluster.ts";
 
 const KIB = 1024;
@@ -40,8 +42,20 @@ export function probeEnvironment(directory: string): Record<string, string> {
   };
 }
 
+/** Returns null if the process has exited. */
+function commandOf(pid: number): string | null {
+  return readProcFile(`/proc/${pid}/cmdline`) || null;
+}
+
+/** It runs `ls`, because tests lack the `--allow-all` that Deno needs to list /proc. */
+async function countDescriptors(pid: number): Promise<number> {
+  const listing = await outputOf(["ls", `/proc/${pid}/fd`]);
+  return listing.trim().split("\n").length;
+}
+
 function roleOf(pid: number): string {
-  const command = Deno.readTextFileSync(`/proc/${pid}/cmdline`);
+  const command = commandOf(pid);
+  assert(command !== null, `process ${pid} exited before the first sample`);
   if (command.includes("--connect-worker")) return `worker-${pid}`;
   return command.includes("--service-process") ? "services" : "broker";
 }
@@ -96,7 +110,7 @@ export class Sampler {
   }
 
   private async probe(name: string, pid: number, request: ProbeRequest): Promise<Sample[string]> {
-    assert(existsSync(`/proc/${pid}`), `${name} (PID ${pid}) exited or was restarted`);
+    assert(commandOf(pid) !== null, `${name} (PID ${pid}) exited or was restarted`);
     const path = `${this.directory}/${pid}`;
     const snapshot = request.snapshot && `${name.replace(" ", "-")}-${request.snapshot}`;
     await Deno.writeTextFile(`${path}.request`, JSON.stringify({ ...request, snapshot }));
@@ -104,6 +118,6 @@ export class Sampler {
     await until(() => existsSync(`${path}.json`), `the memory usage of ${name}`);
     const usage: Sample[string] = JSON.parse(await Deno.readTextFile(`${path}.json`));
     for (const suffix of ["request", "json"]) await Deno.remove(`${path}.${suffix}`);
-    return { ...usage, descriptors: readdirSync(`/proc/${pid}/fd`).length };
+    return { ...usage, descriptors: await countDescriptors(pid) };
   }
 }
