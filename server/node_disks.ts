@@ -78,7 +78,7 @@ export class NodeDisks {
         brokers: options.peers.brokers,
         reserveBytesOf: (totalBytes) => disks.reserveBytesOf(totalBytes),
       }),
-      isMetadataStuck: () => this.metadataStuckMs > 0,
+      cannotStoreMetadata: () => this.metadataStuckMs > 0,
       leaveIsr: (partition) => this.removals.request(partition, IsrRemoval.UNWRITABLE),
     });
     const { loader } = options.metadata;

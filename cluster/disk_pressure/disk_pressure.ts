@@ -49,8 +49,8 @@ export interface DiskPressureOptions {
   readonly disks: Disks;
   readonly peers: Pick<PeerSpace, "countWithSpace">;
   readonly partitions: () => Iterable<Partition>;
-  /** Whether this broker cannot store metadata. Then every replica leaves, even an idle one or one on another disk. */
-  readonly isMetadataStuck: () => boolean;
+  /** While it returns true, every replica leaves the ISR, even an idle one or one on another disk. */
+  readonly cannotStoreMetadata: () => boolean;
   /** Resolves to whether the controller has removed this broker from the ISR. */
   readonly leaveIsr: (partition: Partition) => Promise<boolean>;
 }
@@ -180,8 +180,8 @@ export class DiskPressure implements FollowerDisks {
     for (const partition of this.suspended.keys()) {
       if (!partition.log.isInUse) this.suspended.delete(partition);
     }
-    const { disks, isMetadataStuck } = this.options;
-    const isTroubled = isMetadataStuck() ||
+    const { disks, cannotStoreMetadata } = this.options;
+    const isTroubled = cannotStoreMetadata() ||
       disks.all.some((disk) => disk.watchdog.isSlow || isUnwritable(disk));
     if (isTroubled || this.suspended.size > 0) {
       this.scans.run("disk pressure", (partition) => this.checkReplica(partition));
@@ -195,7 +195,7 @@ export class DiskPressure implements FollowerDisks {
     // Its fetcher then stops waiting for it.
     if (watchdog.isSlow && !partition.isFlushed) partition.notify();
     const isBlocked = watchdog.isTimedOut || (space.isExhausted && !partition.isFlushed) ||
-      this.options.isMetadataStuck();
+      this.options.cannotStoreMetadata();
     const untilMs = this.suspended.get(partition);
     if (untilMs === undefined) {
       const hasResumed = watchdog.isTimedOut && !watchdog.isStalled;

@@ -8,7 +8,7 @@ import { partition, removal, TestReplicas, topic } from "../testing/test_replica
 import { DiskFullError, DiskPressure } from "./disk_pressure.ts";
 
 /** Returns a leader whose ISR removals commit once `commitRemoval` is called. */
-function leaderOn(space: object, isMetadataStuck = () => false) {
+function leaderOn(space: object, cannotStoreMetadata = () => false) {
   const node = new TestReplicas().start(topic("t"), partition(0, 1, { replicas: [1, 2, 3] }));
   const leader = node.replicas.require("t", 0);
   const { clock } = node.logs;
@@ -23,7 +23,7 @@ function leaderOn(space: object, isMetadataStuck = () => false) {
     disks: { all: [disk], at: () => disk } as unknown as Disks,
     peers: { countWithSpace: () => Promise.resolve(2) },
     partitions: () => [leader],
-    isMetadataStuck,
+    cannotStoreMetadata,
     leaveIsr: () => response.promise,
   });
   const commitRemoval = () => {
