@@ -64,6 +64,8 @@ async function upgrade(site: Site): Promise<void> {
     assertEquals(await operator.countMostUnready(() => operator.apply(values())), 1);
   });
   assertEquals(await clusterIdOf(site), clusterId);
+  // DNS may still return the address of the replaced pod.
+  await guest.waitFor(curl("/api/v1/brokers"));
   assertStringIncludes(await guest.shell(curl("/api/v1/brokers")), ZONE);
   // The next revision drops the ConfigMap of the previous chart.
   await operator.assertRestarts([], () => operator.apply(values()));
