@@ -142,8 +142,8 @@ export class RunningProgram implements AsyncDisposable {
   }
 
   /** Waits for the ready line, and kills the program if that fails. */
-  async ready(line: RegExp): Promise<this> {
-    await this.killOnFailure(this.waitForLine(line));
+  async ready(line: RegExp, timeoutMs?: number): Promise<this> {
+    await this.killOnFailure(this.waitForLine(line, timeoutMs));
     return this;
   }
 

@@ -38,6 +38,7 @@ export interface ReaderSettings {
 const CACHE = `${PROJECT}.cache/compat`;
 const SCRIPT = fileURLToPath(new URL("reader.py", import.meta.url));
 const RESPONSE = /^response /;
+/** Spark needs minutes to start or to respond while the other checks share its cores. */
 const RESPONSE_TIMEOUT_MS = 900_000;
 
 function revive(_key: string, parsed: unknown): unknown {
@@ -63,7 +64,7 @@ export class TableReader implements AsyncDisposable {
       cwd: directory,
       env: { ...env, TZ: "UTC", SPARK_LOCAL_IP: "127.0.0.1", PYSPARK_PYTHON: python },
     });
-    return new TableReader(name, await program.ready(/the reader is ready/));
+    return new TableReader(name, await program.ready(/the reader is ready/, RESPONSE_TIMEOUT_MS));
   }
 
   /** DuckDB and Spark only. The catalog's name is `lake`. */
