@@ -11,7 +11,7 @@ import type { Check } from "../compat/report.ts";
 import { runLeakingConnector } from "./leaking_connector.ts";
 import { guide } from "./operator.ts";
 import { kcat, TOPIC } from "./producer.ts";
-import { clusterIdOf, curl, PODS, type Site, values } from "./site.ts";
+import { clusterIdOf, curl, PODS, runClient, type Site, values, waitForDns } from "./site.ts";
 
 const REPLICATION_FACTOR = 3;
 
@@ -28,8 +28,8 @@ interface Partition {
   readonly isrs: readonly { id: number }[];
 }
 
-async function partitionsOf({ guest }: Site, topic: string): Promise<Partition[]> {
-  return JSON.parse(await guest.shell(`${kcat("admin")} -LJ -t ${topic}`)).topics[0].partitions;
+async function partitionsOf(site: Site, topic: string): Promise<Partition[]> {
+  return JSON.parse(await runClient(site, `${kcat("admin")} -LJ -t ${topic}`)).topics[0].partitions;
 }
 
 /** Asserts that every partition has a full ISR, and that exactly these brokers have replicas. */
@@ -84,13 +84,13 @@ async function assertEvictionIsRefused({ operator }: Site, name: string): Promis
 
 /** The topic has one replica, because a replicated partition is repaired automatically. */
 async function repairLog(site: Site): Promise<void> {
-  const { operator, guest, producer } = site;
+  const { operator, producer } = site;
   const configs = { "min.insync.replicas": "1" };
   const topic = JSON.stringify({ name: "ledger", partitions: 3, replicationFactor: 1, configs });
-  await guest.shell(`${curl("/api/v1/topics")} --json ${shellWord(topic)}`);
+  await runClient(site, `${curl("/api/v1/topics")} --json ${shellWord(topic)}`);
   const { partition } = (await partitionsOf(site, "ledger")).find(({ leader }) => leader === 1)!;
   const client = `${kcat("admin")} -t ledger -p ${partition}`;
-  await guest.shell(`for value in first second third; do echo $value | ${client} -P; done`);
+  await runClient(site, `for value in first second third; do echo $value | ${client} -P; done`);
 
   await operator.follow(HOLD, "hold()");
   await waitUntilHeld(site, "takhin-1");
@@ -102,8 +102,8 @@ async function repairLog(site: Site): Promise<void> {
   assertStringIncludes(await operator.shell(repair), `ledger-${partition}`);
   await withHold(site, guide(HOLD, 'hold ""'));
 
-  assertEquals(await guest.shell(`${client} -C -eq`), "first\nthird\n");
-  await guest.shell(`${curl("/api/v1/topics/ledger")} -X DELETE`);
+  assertEquals(await runClient(site, `${client} -C -eq`), "first\nthird\n");
+  await runClient(site, `${curl("/api/v1/topics/ledger")} -X DELETE`);
 }
 
 async function replaceVolume(site: Site): Promise<void> {
@@ -126,9 +126,10 @@ async function reinstall(site: Site): Promise<void> {
   assertEquals(await clusterIdOf(site), clusterId);
 }
 
-async function assertRecords({ producer }: Site, count: number): Promise<void> {
+async function assertRecords(site: Site, count: number): Promise<void> {
   assert(count > 0);
-  assertEquals(await producer.consume(), Array.from({ length: count }, (_, index) => index));
+  await waitForDns(site);
+  assertEquals(await site.producer.consume(), Array.from({ length: count }, (_, index) => index));
 }
 
 /** The new installation has the name and namespace of the old one. */

@@ -29,6 +29,7 @@ export interface Pod {
   /** Changes if the pod is replaced, or if its container restarts. */
   readonly incarnation: string;
   readonly isReady: boolean;
+  readonly address: string | undefined;
   /** The exit code of the previous container. */
   readonly lastExitCode: number | undefined;
 }
@@ -36,6 +37,7 @@ export interface Pod {
 interface PodObject {
   readonly metadata: { name: string; uid: string; deletionTimestamp?: string };
   readonly status: {
+    podIP?: string;
     containerStatuses?: {
       ready: boolean;
       restartCount: number;
@@ -50,6 +52,7 @@ function toPod({ metadata, status }: PodObject): Pod {
     name: metadata.name,
     incarnation: `${metadata.uid}/${container?.restartCount ?? 0}`,
     isReady: (container?.ready ?? false) && metadata.deletionTimestamp === undefined,
+    address: status.podIP,
     lastExitCode: container?.lastState.terminated?.exitCode,
   };
 }

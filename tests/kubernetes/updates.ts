@@ -8,7 +8,7 @@ import { createLeakingPlugin } from "./leaking_connector.ts";
 import { ZONE } from "./node.ts";
 import { CA_FILE, kcat, TOPIC } from "./producer.ts";
 import { POD_DOMAIN, USERS } from "./secrets.ts";
-import { clusterIdOf, curl, PODS, type Site, values } from "./site.ts";
+import { clusterIdOf, curl, PODS, runClient, type Site, values } from "./site.ts";
 import { CHART } from "./tools.ts";
 
 const FIRST_NODE_PORT = 30010;
@@ -27,7 +27,7 @@ async function install(site: Site): Promise<void> {
   await createLeakingPlugin(site);
   await operator.useChartOf(site.previousSource);
   await operator.apply(values("previous"));
-  await guest.shell(`${curl("/api/v1/topics")} --json '{ "name": "${TOPIC}" }'`);
+  await runClient(site, `${curl("/api/v1/topics")} --json '{ "name": "${TOPIC}" }'`);
   await operator.shell(`kubectl exec takhin-0 -- takhin acl add app read,write --topic ${TOPIC}`);
   await producer.start();
 }
@@ -58,15 +58,13 @@ async function rollBackBadConfig({ operator, guest, producer }: Site): Promise<v
 }
 
 async function upgrade(site: Site): Promise<void> {
-  const { operator, guest } = site;
+  const { operator } = site;
   const clusterId = await clusterIdOf(site);
   await operator.assertRestarts(PODS, async () => {
     assertEquals(await operator.countMostUnready(() => operator.apply(values())), 1);
   });
   assertEquals(await clusterIdOf(site), clusterId);
-  // DNS may still return the address of the replaced pod.
-  await guest.waitFor(curl("/api/v1/brokers"));
-  assertStringIncludes(await guest.shell(curl("/api/v1/brokers")), ZONE);
+  assertStringIncludes(await runClient(site, curl("/api/v1/brokers")), ZONE);
   // The next revision drops the ConfigMap of the previous chart.
   await operator.assertRestarts([], () => operator.apply(values()));
   await assertRejects(() => operator.shell("kubectl get configmap takhin"), Error, "NotFound");
