@@ -90,6 +90,8 @@ export interface ClusterOptions extends ThrottlingOptions {
   readonly retryTimeoutMs?: number;
   /** Called with each error that `withRetries` retries. */
   readonly onRetry?: (error: Error) => void;
+  /** Called once an operation has failed for `OUTAGE_MS`, unless another one is already in that state. */
+  readonly onOutage?: (error: Error) => void;
   readonly clock?: Clock;
   readonly random?: Random;
   /** Opens connections (default: the operating system's network). */
@@ -580,7 +582,7 @@ export class ClusterClient {
           firstFailureMs ??= nowMs;
           if (!isOutage && nowMs - firstFailureMs >= OUTAGE_MS) {
             isOutage = true;
-            throttling.outages++;
+            if (throttling.outages++ === 0) this.options.onOutage?.(error as Error);
           }
           const isExhausted = timeoutMs === undefined
             ? attempt === ATTEMPTS_MAX

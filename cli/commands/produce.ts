@@ -25,6 +25,9 @@ const encoder = new TextEncoder();
 /** After this many rejected lines, the input is assumed to be in the wrong format. */
 const REJECTED_LINES_MAX = 100;
 
+/** A wrong address or topic name must not take the whole delivery timeout to fail. */
+const LOOKUP_TIMEOUT_MS = 5_000;
+
 type InputReader = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
 
 /** Returns the line's record, the reason why it has none, or null for a line to skip. */
@@ -124,7 +127,7 @@ function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarg
   return cluster.withRetries(async () => {
     await cluster.metadata([topic], true);
     return await findTarget(cluster, topic);
-  });
+  }, LOOKUP_TIMEOUT_MS);
 }
 
 export const produce: Command = {

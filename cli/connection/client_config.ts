@@ -17,6 +17,8 @@ export interface ClientConfig {
   readonly bootstrapServers?: string;
   readonly clientId?: string;
   readonly requestTimeoutMs?: number;
+  /** `delivery.timeout.ms`, for `produce` and `import`. */
+  readonly deliveryTimeoutMs?: number;
   /** `compression.type`, for `produce` and `import`. */
   readonly compression?: CompressionId;
   /** `isolation.level`, for `consume` and `export`. */
@@ -33,6 +35,11 @@ export interface SecurityEntries {
 
 const INT_MAX = 2 ** 31 - 1;
 
+function parseTimeout(value: string): number {
+  if (/^\d+$/.test(value) && Number(value) <= INT_MAX) return Number(value);
+  throw new Error(`"${value}" is not a number of milliseconds from 0 to ${INT_MAX}`);
+}
+
 /** Parsers for the supported keys. Each throws an `Error` that explains an invalid value. */
 const SUPPORTED_KEYS: Readonly<Record<string, (value: string) => ClientConfig>> = {
   "bootstrap.servers"(bootstrapServers) {
@@ -40,11 +47,8 @@ const SUPPORTED_KEYS: Readonly<Record<string, (value: string) => ClientConfig>> 
     return { bootstrapServers };
   },
   "client.id": (clientId) => ({ clientId }),
-  "request.timeout.ms"(value) {
-    const requestTimeoutMs = Number(value);
-    if (/^\d+$/.test(value) && requestTimeoutMs <= INT_MAX) return { requestTimeoutMs };
-    throw new Error(`"${value}" is not a number of milliseconds from 0 to ${INT_MAX}`);
-  },
+  "request.timeout.ms": (value) => ({ requestTimeoutMs: parseTimeout(value) }),
+  "delivery.timeout.ms": (value) => ({ deliveryTimeoutMs: parseTimeout(value) }),
   "compression.type"(value) {
     const compression = compressionId(value);
     if (compression !== undefined) return { compression };

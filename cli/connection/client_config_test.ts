@@ -41,6 +41,7 @@ Deno.test("--command-config: reads supported keys and accepts others", async () 
       bootstrapServers: "a:1,b:2",
       clientId: "audit",
       requestTimeoutMs: 5000,
+      deliveryTimeoutMs: 1,
       compression: compressionId("zstd"),
     },
     warnings: [],

@@ -1,7 +1,7 @@
 /** The connection options that all client commands share. */
 import type { MonitoredCluster } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
-import { ClusterClient } from "../../client/cluster.ts";
+import { ClusterClient, type ClusterOptions } from "../../client/cluster.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import type { ClientConfig } from "./client_config.ts";
 import { PROFILE_OPTION, resolveTarget } from "./target.ts";
@@ -19,9 +19,11 @@ export const CONNECT_OPTIONS = {
   profile: PROFILE_OPTION,
 } as const satisfies Options;
 
+type RetryOptions = Pick<ClusterOptions, "retryTimeoutMs" | "onOutage">;
+
 /** Creates clients for the cluster that the options specify, and exposes their configuration. */
 export interface ClusterOpener {
-  readonly open: () => ClusterClient;
+  readonly open: (retries?: RetryOptions) => ClusterClient;
   readonly config: ClientConfig;
 }
 
@@ -33,8 +35,9 @@ export async function clusterOpener(
   const { bootstrapServers, config } = await resolveTarget(args, { localServers });
   const connect = config.security &&
     await (await import("./client_security.ts")).createSecureConnect(config.security);
-  const open = () =>
+  const open = (retries?: RetryOptions) =>
     new ClusterClient({
+      ...retries,
       connect,
       bootstrapServers,
       clientId: config.clientId ?? "takhin-cli",

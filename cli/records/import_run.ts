@@ -1,5 +1,4 @@
 /** Runs the import pipeline for `import` and `produce`, and reports the outcome on standard error. */
-import type { ClusterClient } from "../../client/cluster.ts";
 import { type ImportOptions, RecordImport } from "../../client/record_files/import/import.ts";
 import type { ImportReport } from "../../client/record_files/import/report.ts";
 import { ResumeError } from "../../client/record_files/import/resume_token.ts";
@@ -13,7 +12,7 @@ import {
   compressionId,
 } from "../../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "../command.ts";
-import { withCluster } from "../connection/connect.ts";
+import { clusterOpener } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { OutputClosedError, printError, Progress } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
@@ -23,6 +22,9 @@ import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
 const END_OF_INPUT = Deno.build.os === "windows" ? "Ctrl-Z and Enter" : "Ctrl-D";
+
+/** The default of Kafka's producers, with which a write outlasts a failover or a restart. */
+const DELIVERY_TIMEOUT_MS = 120_000;
 
 export const WRITE_OPTIONS = {
   compression: {
@@ -93,20 +95,29 @@ export async function withDestination(
       throw new ArgumentError(`--${prefix}message requires --${prefix}schema`);
     }
   }
-  const connect = (openSchemas: Destination["openSchemas"]) =>
-    withCluster(args, (cluster: ClusterClient, config) =>
-      run({
-        cluster,
-        topic,
-        openSchemas,
-        serializesAll,
-        compression: codec ?? config.compression,
-        resumeToken: args.text("resume"),
-      }).catch((error) => {
-        // Unlike a command that only prints, this one has left records unwritten.
-        if (error instanceof OutputClosedError) return ExitCode.FAILED;
-        throw error;
-      }));
+  const connect = async (openSchemas: Destination["openSchemas"]) => {
+    const { open, config } = await clusterOpener(args);
+    // In a file that is shared with librdkafka, 0 means no limit, so it must not disable retries.
+    const retryTimeoutMs = config.deliveryTimeoutMs || DELIVERY_TIMEOUT_MS;
+    const seconds = Math.ceil(retryTimeoutMs / 1000);
+    using cluster = open({
+      retryTimeoutMs,
+      onOutage: ({ message }) =>
+        printError(`${PROGRAM}: warning: retrying for up to ${seconds} s: ${message}`),
+    });
+    return await run({
+      cluster,
+      topic,
+      openSchemas,
+      serializesAll,
+      compression: codec ?? config.compression,
+      resumeToken: args.text("resume"),
+    }).catch((error) => {
+      // Unlike a command that only prints, this one has left records unwritten.
+      if (error instanceof OutputClosedError) return ExitCode.FAILED;
+      throw error;
+    });
+  };
   if (!serializesAll && !mayReferenceSchemas) return await connect(null);
   const { withImportSchemas } = await import("./record_schemas.ts");
   return await withImportSchemas(args, topic, connect);
