@@ -565,9 +565,13 @@ export class ClusterClient {
 
   /**
    * Retries an operation while it fails with a retriable error, until the timeout expires or the client is
-   * closed. Cached leaders and coordinators are cleared before each retry.
+   * closed. If the timeout is null, it makes `ATTEMPTS_MAX` attempts, however long each takes. Cached leaders and
+   * coordinators are cleared before each retry.
    */
-  async withRetries<T>(run: () => Promise<T>, timeoutMs = this.options.retryTimeoutMs): Promise<T> {
+  async withRetries<T>(
+    run: () => Promise<T>,
+    timeoutMs: number | null = this.options.retryTimeoutMs ?? null,
+  ): Promise<T> {
     const { clock, throttling, options: { random = systemRandom } } = this;
     const startMs = clock.monotonic();
     let firstFailureMs: number | undefined;
@@ -584,7 +588,7 @@ export class ClusterClient {
             isOutage = true;
             if (throttling.outages++ === 0) this.options.onOutage?.(error as Error);
           }
-          const isExhausted = timeoutMs === undefined
+          const isExhausted = timeoutMs === null
             ? attempt === ATTEMPTS_MAX
             : timeoutMs === 0 || nowMs >= Math.max(startMs, throttling.timeoutStartMs) + timeoutMs;
           if (!isRetriableError(error) || isExhausted || this.closed) throw error;
@@ -592,7 +596,7 @@ export class ClusterClient {
           this.options.onRetry?.(error);
           // The previous transaction's markers are still being written, and the routes are valid.
           if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
-          const delayMs = timeoutMs === undefined
+          const delayMs = timeoutMs === null
             ? RETRY_BACKOFF_MS
             : backoffMs(attempt - 1, RETRY_BACKOFF_MS_MIN, RETRY_BACKOFF_MS, random);
           await sleep(clock, delayMs);

@@ -25,9 +25,6 @@ const encoder = new TextEncoder();
 /** After this many rejected lines, the input is assumed to be in the wrong format. */
 const REJECTED_LINES_MAX = 100;
 
-/** A wrong address or topic name must not take the whole delivery timeout to fail. */
-const LOOKUP_TIMEOUT_MS = 5_000;
-
 type InputReader = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
 
 /** Returns the line's record, the reason why it has none, or null for a line to skip. */
@@ -122,12 +119,15 @@ function jsonReader(args: Arguments): InputReader {
   };
 }
 
-/** Creates the topic if the cluster creates topics automatically. */
+/**
+ * Creates the topic if the cluster creates topics automatically. The delivery timeout does not apply, so that a wrong
+ * address or topic name fails quickly.
+ */
 function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
   return cluster.withRetries(async () => {
     await cluster.metadata([topic], true);
     return await findTarget(cluster, topic);
-  }, LOOKUP_TIMEOUT_MS);
+  }, null);
 }
 
 export const produce: Command = {

@@ -1,4 +1,7 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { FakeBroker } from "../../peers/testing/fake_broker.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 import { LoopbackCluster } from "../testing/loopback_cluster.ts";
 import { run, runWith } from "../testing/run.ts";
@@ -31,10 +34,18 @@ Deno.test("produce and import: a write waits for its leader until delivery.timeo
     const { code, err } = await runWith({ onErrorOutput }, ...produce);
     await restart;
     assertEquals(code, 0, err);
-    assertMatch(
-      err,
-      /^takhin: warning: retrying for up to 120 s: .+\n1 record written to orders.\n$/,
-    );
+    assertMatch(err, /^takhin: warning: still retrying: .+\n1 record written to orders.\n$/);
     assertEquals((await run("consume", "orders", ...bootstrap)).out, "first\n");
   });
+});
+
+Deno.test("produce: the lookup of the topic is retried after a long request timeout", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const config = directory.join("client.properties");
+  await Deno.writeTextFile(config, "request.timeout.ms=5100\n");
+  const denied = { topics: [{ name: "orders", errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }] };
+  await using broker = FakeBroker.listen();
+  broker.on(Metadata, () => broker.received.length === 1 ? null : denied);
+  const options = ["--file", config, "-b", broker.address, "--command-config", config];
+  assertStringIncludes((await run("produce", "orders", ...options)).err, "TOPIC_AUTHORIZATION");
 });

@@ -57,6 +57,9 @@ const SUPPORTED_KEYS: Readonly<Record<string, (value: string) => ClientConfig>> 
   "isolation.level": (value) => ({ readsCommitted: value.toLowerCase() === "read_committed" }),
 };
 
+/** Earlier releases ignored these keys, so a file with an invalid value must keep working. */
+const LENIENT_KEYS: ReadonlySet<string> = new Set(["delivery.timeout.ms"]);
+
 /** The supported keys, apart from the security settings. */
 export const CLIENT_KEYS: readonly string[] = Object.keys(SUPPORTED_KEYS);
 
@@ -128,7 +131,9 @@ export function parseClientConfig(file: ConfigFile, warn: (message: string) => v
         const hint = /^\s*["']/.test(value)
           ? "; the quotes are part of the value, so remove them"
           : "";
-        fail((error as Error).message + hint);
+        const reason = (error as Error).message + hint;
+        if (!LENIENT_KEYS.has(key)) fail(reason);
+        warn(`${location}${key} is ignored: ${reason}`);
       }
       continue;
     }

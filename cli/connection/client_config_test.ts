@@ -53,6 +53,15 @@ Deno.test("--command-config: reads supported keys and accepts others", async () 
   ]);
 });
 
+Deno.test("--command-config: an invalid delivery.timeout.ms is ignored with a warning", async () => {
+  assertEquals(await read("client.id=a\ndelivery.timeout.ms=2m\n"), {
+    config: { clientId: "a" },
+    warnings: [
+      'PATH:2: delivery.timeout.ms is ignored: "2m" is not a number of milliseconds from 0 to 2147483647',
+    ],
+  });
+});
+
 Deno.test("--command-config: security settings are never silently ignored", async () => {
   const cases = [
     ["client.id=a\nssl.truststore.location=/a", "ssl.truststore.location"],

@@ -63,10 +63,6 @@ export async function withCluster<T>(
   localServers?: string,
 ): Promise<T> {
   const { open, config } = await clusterOpener(args, localServers);
-  const cluster = open();
-  try {
-    return await run(cluster, config);
-  } finally {
-    cluster.close();
-  }
+  using cluster = open();
+  return await run(cluster, config);
 }

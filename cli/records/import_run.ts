@@ -99,11 +99,9 @@ export async function withDestination(
     const { open, config } = await clusterOpener(args);
     // In a file that is shared with librdkafka, 0 means no limit, so it must not disable retries.
     const retryTimeoutMs = config.deliveryTimeoutMs || DELIVERY_TIMEOUT_MS;
-    const seconds = Math.ceil(retryTimeoutMs / 1000);
     using cluster = open({
       retryTimeoutMs,
-      onOutage: ({ message }) =>
-        printError(`${PROGRAM}: warning: retrying for up to ${seconds} s: ${message}`),
+      onOutage: ({ message }) => printError(`${PROGRAM}: warning: still retrying: ${message}`),
     });
     return await run({
       cluster,
