@@ -584,9 +584,10 @@ export class ClusterClient {
           this.noteFailure(error);
           const nowMs = clock.monotonic();
           firstFailureMs ??= nowMs;
-          if (!isOutage && nowMs - firstFailureMs >= OUTAGE_MS) {
+          const startsOutage = !isOutage && nowMs - firstFailureMs >= OUTAGE_MS;
+          if (startsOutage) {
             isOutage = true;
-            if (throttling.outages++ === 0) this.options.onOutage?.(error as Error);
+            throttling.outages++;
           }
           const isExhausted = timeoutMs === null
             ? attempt === ATTEMPTS_MAX
@@ -594,6 +595,7 @@ export class ClusterClient {
           if (!isRetriableError(error) || isExhausted || this.closed) throw error;
           this.lastRetry = { error, atMs: nowMs };
           this.options.onRetry?.(error);
+          if (startsOutage && throttling.outages === 1) this.options.onOutage?.(error);
           // The previous transaction's markers are still being written, and the routes are valid.
           if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
           const delayMs = timeoutMs === null
