@@ -121,7 +121,7 @@ function jsonReader(args: Arguments): InputReader {
 
 /**
  * Creates the topic if the cluster creates topics automatically. The delivery timeout does not apply, so that a wrong
- * address or topic name fails quickly.
+ * bootstrap address or topic name fails quickly.
  */
 function findOrCreate(cluster: ClusterClient, topic: string): Promise<ImportTarget> {
   return cluster.withRetries(async () => {
@@ -195,6 +195,7 @@ export const produce: Command = {
         read,
         partition,
         keepPartitions: true,
+        followsRecreatedTopic: true,
         onRejected(problem) {
           rejected++;
           printProblem(problem);

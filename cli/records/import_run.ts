@@ -1,6 +1,7 @@
 /** Runs the import pipeline for `import` and `produce`, and reports the outcome on standard error. */
 import { type ImportOptions, RecordImport } from "../../client/record_files/import/import.ts";
 import type { ImportReport } from "../../client/record_files/import/report.ts";
+import { TopicRecreatedError } from "../../client/producer/send_ticket.ts";
 import { ResumeError } from "../../client/record_files/import/resume_token.ts";
 import { RecordFileError } from "../../client/record_files/types.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
@@ -12,6 +13,7 @@ import {
   compressionId,
 } from "../../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "../command.ts";
+import type { ClientConfig } from "../connection/client_config.ts";
 import { clusterOpener } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { OutputClosedError, printError, Progress } from "../format/output.ts";
@@ -78,6 +80,12 @@ function compressionFrom(args: Arguments): CompressionId | undefined {
   throw new ArgumentError(`--compression: unknown codec ${codec}`);
 }
 
+/** The default leaves time to retry a request that has timed out. */
+function deliveryTimeoutOf({ deliveryTimeoutMs, requestTimeoutMs = 0 }: ClientConfig): number {
+  // In a file that is shared with librdkafka, 0 means no limit, so it must not disable retries.
+  return deliveryTimeoutMs || Math.max(DELIVERY_TIMEOUT_MS, 2 * requestTimeoutMs);
+}
+
 /** Connects to the cluster, and to its registry if the options or the input (`mayReferenceSchemas`) can refer to it. */
 export async function withDestination(
   args: Arguments,
@@ -97,10 +105,8 @@ export async function withDestination(
   }
   const connect = async (openSchemas: Destination["openSchemas"]) => {
     const { open, config } = await clusterOpener(args);
-    // In a file that is shared with librdkafka, 0 means no limit, so it must not disable retries.
-    const retryTimeoutMs = config.deliveryTimeoutMs || DELIVERY_TIMEOUT_MS;
     using cluster = open({
-      retryTimeoutMs,
+      retryTimeoutMs: deliveryTimeoutOf(config),
       onOutage: ({ message }) => printError(`${PROGRAM}: warning: still retrying: ${message}`),
     });
     return await run({
@@ -135,7 +141,8 @@ function asInputError(error: unknown): unknown {
   if (error instanceof RecordFileError) {
     return new InputError(`line ${error.line}: ${error.reason}`);
   }
-  return error instanceof ResumeError ? new InputError(error.message) : error;
+  const isUserError = error instanceof ResumeError || error instanceof TopicRecreatedError;
+  return isUserError ? new InputError(error.message) : error;
 }
 
 /** Reads the input once. SIGINT and SIGTERM stop it as a failure. Throws only if it cannot start. */
@@ -208,7 +215,8 @@ export function printOutcome({ report, failure }: Pass, topic: string): void {
         `${firstLine} to ${lastLine}. They may be in the topic, and resuming sends them again.`,
     );
   }
-  if (failure !== null && report.written + report.alreadyWritten > 0) {
+  const isResumable = report.resumeToken !== null && report.written + report.alreadyWritten > 0;
+  if (failure !== null && isResumable) {
     printError(
       `To write the rest, repeat this with the same input and --resume ${report.resumeToken}`,
     );

@@ -106,6 +106,8 @@ export interface BatchWriterOptions {
   /** Whether a record that exceeds the topic's limit is sent again, compressed (default: false). */
   readonly compressesOversized?: boolean;
   readonly isTransactional?: boolean;
+  /** Called with the topic's current ID before each attempt. It throws to end the attempts. */
+  readonly checkTopicId?: (topicId: string) => void;
   /** Sends each attempt (default: in a separate request). */
   readonly send?: (batch: PartitionBatch) => Promise<PartitionResponse>;
 }
@@ -230,6 +232,7 @@ export class BatchWriter {
     const { cluster, topic } = this.options;
     outcome.checkAttempt?.(records);
     const { topicId } = await cluster.topic(topic);
+    this.options.checkTopicId?.(topicId);
     if (outcome.checkAttempt === undefined) return topicId;
     outcome.checkAttempt(records, topicId);
     // A failure to connect must not put the records in doubt.

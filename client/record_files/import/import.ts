@@ -8,10 +8,11 @@ import type { ClusterClient } from "../../cluster.ts";
 import { partitionForKey } from "../../producer/partitioner.ts";
 import { estimateRecordSize } from "../../producer/producer.ts";
 import { ProducerIdentity } from "../../producer/producer_identity.ts";
+import { TopicRecreatedError } from "../../producer/send_ticket.ts";
 import { fingerprint, ImportLedger, MISSING_RANGES_MAX } from "./ledger.ts";
 import { PREVIEW_RECORDS_MAX, previewRecord } from "./preview.ts";
 import { type ImportProblem, ImportReport } from "./report.ts";
-import { type ImportTarget, TopicRules } from "./target.ts";
+import { type ImportTarget, requireSameTopic, TopicRules } from "./target.ts";
 import { ResumeError } from "./resume_token.ts";
 import { type ImportSchemas, RejectedRecordError, type SerializedRecord } from "./types.ts";
 import { ImportWriter, type QueuedRecord } from "./writer.ts";
@@ -52,6 +53,8 @@ export interface ImportOptions {
   readonly partition?: number;
   readonly keepPartitions?: boolean;
   readonly compression?: CompressionId;
+  /** Whether writing continues if the topic is deleted and created again, as in Kafka's producers (default: false). */
+  readonly followsRecreatedTopic?: boolean;
   /** How messages spell the option that discards timestamps. */
   readonly discardTimestampsName?: string;
   /** How messages spell the option that keeps partitions. */
@@ -102,7 +105,12 @@ export class RecordImport {
 
   /** A resume token for the windows that are complete so far. Later records may be in the topic already. */
   checkpoint(): string | null {
-    return this.options.dryRun ? null : this.ledger.token();
+    return this.options.dryRun || this.hasLostTopic ? null : this.ledger.token();
+  }
+
+  /** If so, the ledger and the unconfirmed records describe a deleted topic. */
+  private get hasLostTopic(): boolean {
+    return this.stopped.signal.reason instanceof TopicRecreatedError;
   }
 
   /** Makes `run` reject with `reason` once the outcome of the batches in flight is known. */
@@ -110,7 +118,10 @@ export class RecordImport {
     this.stopped.abort(reason);
   }
 
-  /** Rejects with `RecordFileError`, `ResumeError`, `KafkaError`, `ConnectionError` or the error of the input. */
+  /**
+   * Rejects with `RecordFileError`, `ResumeError`, `TopicRecreatedError`, `KafkaError`, `ConnectionError` or the
+   * error of the input.
+   */
   async run(input: AsyncIterable<Uint8Array>): Promise<void> {
     const { signal } = this.stopped;
     let failure: { readonly error: unknown } | null = null;
@@ -144,12 +155,16 @@ export class RecordImport {
       return report.warn("configsUnknown", null, message);
     }
     const identity = await ProducerIdentity.create(cluster);
+    const { target, followsRecreatedTopic } = this.options;
+    const checkTopicId = (topicId: string) => {
+      if (!followsRecreatedTopic) requireSameTopic(topic, target, topicId);
+    };
     this.writer = new ImportWriter({
       ledger,
       clock,
       scheduler,
       stop: this.stopped,
-      batches: new BatchWriter({ cluster, topic, identity, compression }),
+      batches: new BatchWriter({ cluster, topic, identity, compression, checkTopicId }),
       onWritten(count) {
         report.written += count;
         onProgress?.();
@@ -165,6 +180,7 @@ export class RecordImport {
 
   private finish(hasFailed: boolean): void {
     const { report, ledger } = this;
+    if (this.hasLostTopic) return;
     report.unconfirmed = this.writer?.unconfirmed ?? [];
     if (hasFailed || report.rejected > 0) report.resumeToken = this.checkpoint();
     if (ledger.untrackedFrom === null) return;

@@ -5,6 +5,7 @@ import { buildBatch, type RecordInput } from "../../../protocol/records/builder.
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import type { ClusterClient } from "../../cluster.ts";
 import { estimateRecordSize } from "../../producer/producer.ts";
+import { TopicRecreatedError } from "../../producer/send_ticket.ts";
 import { RejectedRecordError, type SchemaValidation } from "./types.ts";
 import { readConfigs, topicResource } from "../../admin/configs.ts";
 import { nullOn } from "../../admin/requests.ts";
@@ -25,6 +26,15 @@ export async function findTarget(cluster: ClusterClient, topic: string): Promise
   const { topicId, partitions } = await cluster.topic(topic);
   // Without topic IDs, the name still keeps a resume token from matching another topic.
   return { topicId: topicId === ZERO_UUID ? topic : topicId, partitionCount: partitions.length };
+}
+
+/** Throws `TopicRecreatedError` if the topic has a different ID. A cluster without topic IDs cannot show that. */
+export function requireSameTopic(topic: string, target: ImportTarget, topicId: string): void {
+  if (topicId === target.topicId || topicId === ZERO_UUID || target.topicId === topic) return;
+  throw new TopicRecreatedError(
+    `Topic ${topic} was deleted and created again, so it lacks the records written so far. ` +
+      "Import the whole file again",
+  );
 }
 
 /** Throws TOPIC_AUTHORIZATION_FAILED if the principal may not write to the topic. */

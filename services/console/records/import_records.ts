@@ -13,6 +13,7 @@ import {
 } from "../../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
+import { TopicRecreatedError } from "../../../client/producer/send_ticket.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
@@ -139,7 +140,7 @@ export async function createImport(
 
 /** Converts the errors that are specific to an import, and returns all others unchanged. */
 export function asConsoleError(error: unknown): unknown {
-  if (error instanceof RecordFileError) {
+  if (error instanceof RecordFileError || error instanceof TopicRecreatedError) {
     return new ConsoleError(409, "INVALID_REQUEST", error.message.replace(/\.?$/, "."));
   }
   if (error instanceof ResumeError) {

@@ -63,10 +63,12 @@ function requireRecords({ job: { report }, isPrefix }: Running): void {
   throw new ConsoleError(409, "INVALID_REQUEST", message);
 }
 
-function progressNote({ written, unconfirmed }: ImportStatus): string {
+function progressNote({ written, unconfirmed, resume }: ImportStatus): string {
   if (written + unconfirmed === 0) return "No records were written.";
-  return `Records written: ${written}, unconfirmed: ${unconfirmed}. To write the rest, send the ` +
-    "file again with the token in `resume` as the resume parameter.";
+  const counts = `Records written: ${written}, unconfirmed: ${unconfirmed}.`;
+  if (resume === null) return counts;
+  return `${counts} To write the rest, send the file again with the token in \`resume\` as the ` +
+    "resume parameter.";
 }
 
 export class Imports {

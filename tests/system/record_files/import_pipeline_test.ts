@@ -4,11 +4,14 @@ import { systemClock } from "../../../lib/async/clock.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { scaled } from "../../../lib/testing/runs.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { Produce } from "../../../protocol/messages/00_produce.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";
+import { deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { TopicRecreatedError } from "../../../client/producer/send_ticket.ts";
 import { fetchRecords } from "../../support/fetch_records.ts";
 import { type ImportOptions, RecordImport } from "../../../client/record_files/import/import.ts";
 import { MISSING_RANGES_MAX } from "../../../client/record_files/import/ledger.ts";
@@ -64,6 +67,23 @@ class Fixture implements AsyncDisposable {
     const job = await this.job(cluster, options);
     const error = await job.run(inputOf(lines)).then(() => null, (error: Error) => error);
     return { report: job.report, error, resumeToken: job.report.resumeToken ?? undefined };
+  }
+
+  /** Imports two records, and re-creates the topic between them. */
+  async runAcrossRecreation(options: Partial<ImportOptions> = {}) {
+    await this.newTopic(1);
+    using cluster = this.client();
+    const job = await this.job(cluster, options);
+    const { node, topic } = this;
+    async function* input(): AsyncGenerator<Uint8Array> {
+      yield* inputOf([line(0)]);
+      await waitFor(() => job.report.written === 1 || null, "the first record");
+      await deleteTopics(cluster, [topic]);
+      await createTopic(await node.connect(), topic, { partitions: 1 });
+      yield* inputOf([line(1)]);
+    }
+    const error = await job.run(input()).then(() => null, (error: Error) => error);
+    return { report: job.report, error };
   }
 
   /** The values in the topic, as sorted numbers. */
@@ -245,6 +265,17 @@ Deno.test("import: a slow input is written as it arrives, and stopping does not 
   await assertRejects(() => job.run(typed()), Error, "interrupted");
   await fixture.run(linesOf(4), { resumeToken: job.report.resumeToken! });
   assertEquals(await fixture.values(), numbers(4));
+});
+
+Deno.test("import: fails without a resume token if the topic is re-created, unless it may follow", async () => {
+  await using fixture = await Fixture.open();
+  const { error, report } = await fixture.runAcrossRecreation();
+  assert(error instanceof TopicRecreatedError, String(error));
+  assertEquals([report.resumeToken, report.unconfirmed], [null, []]);
+  assertEquals(await fixture.values(), []);
+
+  assertEquals((await fixture.runAcrossRecreation({ followsRecreatedTopic: true })).error, null);
+  assertEquals(await fixture.values(), [1]);
 });
 
 Deno.test("import: a dry run rejects the same records as the broker", async () => {
