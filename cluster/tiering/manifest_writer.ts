@@ -13,6 +13,11 @@ import type { ManifestView } from "./manifest_view.ts";
 /** The work was overtaken by a change of the log, its leader or the manifest, and must be planned again. */
 export class OvertakenError extends Error {
   override name = "OvertakenError";
+
+  /** The message is required, because the log and the health checks report it if the work is overtaken repeatedly. */
+  constructor(message: string) {
+    super(message);
+  }
 }
 
 export class ManifestWriter {
@@ -74,7 +79,9 @@ export class ManifestWriter {
 
   /** Throws `OvertakenError` unless this broker still leads the partition in this epoch. */
   requireLeading(): void {
-    if (this.isStopped || !this.partition.log.isInUse) throw new OvertakenError();
+    if (this.isStopped || !this.partition.log.isInUse) {
+      throw new OvertakenError("this broker no longer leads the partition");
+    }
   }
 
   /** Reads the manifest, after `requireClaim`. Throws `StoreError`, also if a later leader has written it. */

@@ -385,7 +385,9 @@ export class TieredPartition implements PartitionTier {
     };
     const exclusively = (work: () => Promise<void>) => {
       const isCurrent = partition.leaderEpoch === leaderEpoch && log === this.log && log.isTiered;
-      if (!isCurrent || partition.truncation !== null) throw new OvertakenError();
+      if (!isCurrent || partition.truncation !== null) {
+        throw new OvertakenError("the log or its leader changed during the rebuild");
+      }
       return partition.runTruncation(work);
     };
     const isFromEnd = this.context.config.boolean("follower.fetch.last.tiered.offset.enable");

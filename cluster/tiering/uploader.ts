@@ -33,6 +33,8 @@ import { OffsetChanges } from "./offset_changes.ts";
 import { cleanedOffsetOf, staleEnd } from "./stale_copy.ts";
 import type { UploadLag } from "./upload_lag.ts";
 
+const SEGMENT_REPLACED = "the segment was compacted or deleted while it was being uploaded";
+
 /** A compacted log is uploaded again once its copy is this much larger, or after this many long intervals. */
 const REWRITE_SIZE_RATIO = 1.1;
 const REWRITE_LONG_INTERVALS_MAX = 24;
@@ -115,7 +117,7 @@ export class Uploader {
     const { log } = this;
     return await log.newRead().run(() => {
       this.writer.requireLeading();
-      if (log !== this.log) throw new OvertakenError();
+      if (log !== this.log) throw new OvertakenError("the log was replaced during the upload");
       return read(log);
     });
   }
@@ -276,11 +278,11 @@ export class Uploader {
     const counts = stats.of(this.partition.topic);
     const result = await uploads.run(async () => {
       const job = await this.read(() => isInLog() ? this.jobFor(range, previous) : null);
-      if (job === null) throw new OvertakenError();
+      if (job === null) throw new OvertakenError(SEGMENT_REPLACED);
       counts.copyRequests++;
       return await io.upload(job).catch((error) => {
         this.onOrphan();
-        if (!isInLog()) throw new OvertakenError();
+        if (!isInLog()) throw new OvertakenError(SEGMENT_REPLACED);
         counts.copyErrors++;
         // A corrupt encrypted copy has another path, and does not mean that the segment is corrupt.
         if (!(error instanceof CorruptUploadError) || error.path !== job.segmentPath) throw error;
@@ -295,7 +297,7 @@ export class Uploader {
     }
     this.onOrphan();
     await writer.view.objects.delete([result.entry.name]);
-    throw new OvertakenError();
+    throw new OvertakenError(SEGMENT_REPLACED);
   }
 
   private jobFor(range: UploadRange, previous: Entry | null): UploadJob {
