@@ -45,8 +45,7 @@ export class TieredPipeline implements Disposable {
   async start(cluster: MixedCluster): Promise<void> {
     const configs = { "segment.ms": "2000", "local.retention.ms": "1000" };
     await cluster.withAdmin((admin) => addTopics(admin, [{ name: TOPIC, configs }]));
-    this.appendLine();
-    this.timer = setInterval(() => this.appendLine(), LINE_INTERVAL_MS);
+    this.startWriting();
     const { s3 } = this;
     const api = cluster.connectApi(cluster.brokers[0]);
     await api.put("source", fileSource(TOPIC, TOPIC));
@@ -68,7 +67,11 @@ export class TieredPipeline implements Disposable {
   /** Waits until the sink has archived a new line, and the current records have left the leader's disk. */
   async waitForProgress(client: ClusterClient): Promise<void> {
     const endOffset = await listOffset(client, TOPIC, 0, LATEST);
-    await waitForObjects(this.s3, ARCHIVE_PREFIX, this.lineCount + 1, WAIT_TIMEOUT_MS);
+    // On a busy machine, the sink is slower than the input, so its lag would grow with every step.
+    clearInterval(this.timer);
+    this.appendLine();
+    await waitForObjects(this.s3, ARCHIVE_PREFIX, this.lineCount, WAIT_TIMEOUT_MS);
+    this.startWriting();
     await eventually(`the local log of ${TOPIC} starts at ${endOffset}`, async (observe) => {
       const localStart = await listOffset(client, TOPIC, 0, EARLIEST_LOCAL);
       observe(String(localStart));
@@ -86,6 +89,11 @@ export class TieredPipeline implements Disposable {
     assertEquals(await committedValues(client, TOPIC), lines);
     const localStart = await listOffset(client, TOPIC, 0, EARLIEST_LOCAL);
     return `${lineCount} lines; the offsets below ${localStart} were read from the store`;
+  }
+
+  private startWriting(): void {
+    this.appendLine();
+    this.timer = setInterval(() => this.appendLine(), LINE_INTERVAL_MS);
   }
 
   private appendLine(): void {
