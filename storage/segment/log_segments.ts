@@ -261,7 +261,7 @@ export class LogSegments {
       const continues = upperOffset > nextBase;
       if (length <= 0) return null;
       if (this.owner !== null && isUnchecked(segment, first.position, length)) {
-        verifyUnchecked(segment, first.position, length, this.expectedBatches(nextBase));
+        verifyUnchecked(segment, first, length, this.expectedBatches(nextBase));
       }
       return new LogSlice(segment, first.position, length, continues, this.fail);
     }

@@ -4,7 +4,7 @@ import { describeFault, faultOf, type OffsetRules } from "../recovery/batch_chec
 import { describeOffsets } from "../recovery/corruption.ts";
 import type { Segment } from "./segment.ts";
 import { DamagedReadError } from "./segment_integrity.ts";
-import { type BatchPosition, translateOffset } from "./segment_scan.ts";
+import { type BatchPosition, offsetBefore, translateOffset } from "./segment_scan.ts";
 
 /** The most that one read verifies on the event loop. It is the default size of a fetch. */
 export const VERIFIED_BYTES_MAX = 1024 * 1024;
@@ -107,13 +107,29 @@ export function isUnchecked(segment: Segment, position: number, length: number):
     segment.integrity.unchecked.includesAny(position, position + length);
 }
 
+/** Throws `CorruptBatchError` unless the batch's base offset, which no CRC covers, follows the previous batch. */
+function requireInSequence(
+  segment: Segment,
+  { baseOffset, position }: BatchPosition,
+  { contiguousFrom = Infinity }: OffsetRules,
+): void {
+  const expected = offsetBefore(segment, position) ?? baseOffset;
+  if (baseOffset >= expected && baseOffset <= Math.max(expected, contiguousFrom)) return;
+  throw segment.suspect(
+    `position ${position} of ${segment.logPath}: the batch ${describeFault("offset")}`,
+  );
+}
+
 /** Like `verifyRange`, and records it, because a waiting fetch repeats its read. */
 export function verifyUnchecked(
   segment: Segment,
-  position: number,
+  first: BatchPosition,
   length: number,
   expected: ExpectedBatches,
 ): void {
+  const { position, size } = first;
   const end = verifyRange(segment, position, length, expected);
+  // If a second batch was verified, it has confirmed the offsets of the first.
+  if (end <= position + size) requireInSequence(segment, first, expected);
   if (end > position) segment.integrity.unchecked.onVerified(position, end, segment.size);
 }

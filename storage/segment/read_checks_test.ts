@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchOfSize } from "../testing/batches.ts";
 import { appendTo, batchAt, rangeOf, TestSegments } from "../testing/test_segments.ts";
 import {
@@ -105,6 +106,7 @@ Deno.test("verifyBytes: an error that is not corruption does not make the segmen
 Deno.test("read checks: small reads of the file are always verified, and large ones once after a load", () => {
   const { segment, files } = new TestSegments({ 0: [] });
   const size = 64 * 1024 + 1;
+  const first = { baseOffset: 0, lastOffset: 0, position: 0, size };
   const unchecked = () => ({
     small: isUnchecked(segment, 0, size - 1),
     large: isUnchecked(segment, 0, size),
@@ -115,10 +117,10 @@ Deno.test("read checks: small reads of the file are always verified, and large o
   segment.releaseTail();
   assertEquals(unchecked(), { small: true, large: false });
   files.evict();
-  verifyUnchecked(segment.open(), 0, size, EXPECTED);
+  verifyUnchecked(segment.open(), first, size, EXPECTED);
   assertEquals(unchecked(), { small: true, large: true }, "uncached bytes are not read");
   files.readFile(segment.logPath);
-  verifyUnchecked(segment, 0, size, EXPECTED);
+  verifyUnchecked(segment, first, size, EXPECTED);
   assertEquals(unchecked(), { small: true, large: false });
 });
 
@@ -130,4 +132,42 @@ Deno.test("verifyRange: verifies no more than the range, and no more than its li
   segment.append(large);
   assertEquals(verifyRange(segment, 100, 150, EXPECTED), 200, "the range ends within a batch");
   assertEquals(verifyRange(segment, 100, segment.size, EXPECTED), 300, "a batch exceeds the limit");
+});
+
+Deno.test("read checks: a read of a single batch never returns it with a corrupt base offset", () => {
+  const baseOffsets = [0, 5, 10, 15];
+  const endOffset = 20;
+  const batch = buildBatch(Array(5).fill({ value: new Uint8Array(1), timestamp: 0 }));
+
+  /** Returns the position of the batch that is read, or null if the read is rejected. */
+  const read = (offset: number, storedOffsets: readonly number[], indexIntervalBytes: number) => {
+    const { segments, segment, files } = new TestSegments({ 0: [] }, { indexIntervalBytes });
+    segments.contiguousFrom = 0;
+    for (const baseOffset of baseOffsets) appendTo(segment, baseOffset, batch);
+    segment.finalize();
+    segment.releaseTail();
+    const stored = Uint8Array.from(storedOffsets.flatMap((it) => [...batchAt(it, batch).bytes]));
+    files.openExisting(segment.logPath).writeAt(stored, 0);
+    try {
+      return segments.slice(offset, 1, endOffset, endOffset, true)!.position;
+    } catch (error) {
+      if (error instanceof DamagedReadError) return null;
+      throw error;
+    }
+  };
+
+  for (const interval of [0, 4096]) {
+    for (let offset = 0; offset < endOffset; offset++) {
+      const intact = read(offset, baseOffsets, interval);
+      assertEquals(intact, Math.floor(offset / 5) * batch.length);
+      for (const [i, baseOffset] of baseOffsets.entries()) {
+        for (const bit of [1, 2, 4, 8, 16]) {
+          const stored = baseOffsets.with(i, baseOffset ^ bit);
+          const position = read(offset, stored, interval);
+          const isCorrect = position === intact && position !== i * batch.length;
+          assert(position === null || isCorrect, `offset ${offset} of ${stored}, ${interval}`);
+        }
+      }
+    }
+  }
 });

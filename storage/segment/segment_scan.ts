@@ -113,6 +113,22 @@ function translateAroundDamage(segment: Segment, offset: number): BatchPosition 
   return findBatch(segment, offset, Math.max(after, indexes.lookup(offset).position));
 }
 
+/**
+ * Returns the offset after the batch that ends at `position`, or the segment's base offset for
+ * position 0. Returns null if a damaged range ends there.
+ */
+export function offsetBefore(segment: Segment, position: number): number | null {
+  const damageEnd = segment.integrity.damage.findLast(({ end }) => end <= position)?.end;
+  if (damageEnd === position) return null;
+  if (position === 0) return segment.baseOffset;
+  const from = Math.max(damageEnd ?? 0, segment.indexes.floorPosition(position - 1));
+  const previous = walkHeaders(segment, from, ({ size }, at) => at + size >= position);
+  if (previous === null || previous.position + previous.size !== position) {
+    throw invalidLength(segment, previous?.position ?? from);
+  }
+  return previous.lastOffset + 1;
+}
+
 /** The end of a segment's last complete batch. */
 export interface SegmentEnd {
   /** The offset after the last batch, or the base offset if the segment is empty. */
