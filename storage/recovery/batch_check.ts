@@ -122,19 +122,27 @@ function faultAt(kind: FaultKind, position: number, end: number | null): BatchFa
   return { kind, position, end };
 }
 
+/** Whether a batch may start at `baseOffset` if the previous batch ends before `nextOffset`. */
+export function isInSequence(
+  baseOffset: number,
+  nextOffset: number,
+  { contiguousFrom = Infinity }: OffsetRules,
+): boolean {
+  return baseOffset >= nextOffset && baseOffset <= Math.max(nextOffset, contiguousFrom);
+}
+
 /** Validates a complete batch that follows `nextOffset`. */
 export function faultOf(
   batch: BatchView,
   nextOffset: number,
-  { offsetLimit, contiguousFrom = Infinity }: OffsetRules,
+  rules: OffsetRules,
 ): FaultKind | null {
   if (batch.magic !== MAGIC_V2) return "format";
   if (batch.size < BATCH_HEADER_BYTES) return "header";
   if (!batch.isValid) return "checksum";
   const { baseOffset, lastOffset } = batch;
-  const follows = baseOffset >= nextOffset && lastOffset >= baseOffset &&
-    baseOffset <= Math.max(nextOffset, contiguousFrom);
-  return follows && lastOffset < offsetLimit ? null : "offset";
+  const endsInRange = lastOffset >= baseOffset && lastOffset < rules.offsetLimit;
+  return endsInRange && isInSequence(baseOffset, nextOffset, rules) ? null : "offset";
 }
 
 /** Describes a fault as a predicate that follows "the batch at position N". */

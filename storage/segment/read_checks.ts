@@ -1,6 +1,6 @@
 /** Keeps reads away from corrupt records. A failed check marks the segment for verification. */
 import { BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
-import { describeFault, faultOf, type OffsetRules } from "../recovery/batch_check.ts";
+import { describeFault, faultOf, isInSequence, type OffsetRules } from "../recovery/batch_check.ts";
 import { describeOffsets } from "../recovery/corruption.ts";
 import type { Segment } from "./segment.ts";
 import { DamagedReadError } from "./segment_integrity.ts";
@@ -107,14 +107,17 @@ export function isUnchecked(segment: Segment, position: number, length: number):
     segment.integrity.unchecked.includesAny(position, position + length);
 }
 
-/** Throws `CorruptBatchError` unless the batch's base offset, which no CRC covers, follows the previous batch. */
+/**
+ * Throws `CorruptBatchError` unless the batch's base offset, which no CRC covers, follows the
+ * previous batch.
+ */
 function requireInSequence(
   segment: Segment,
   { baseOffset, position }: BatchPosition,
-  { contiguousFrom = Infinity }: OffsetRules,
+  rules: OffsetRules,
 ): void {
-  const expected = offsetBefore(segment, position) ?? baseOffset;
-  if (baseOffset >= expected && baseOffset <= Math.max(expected, contiguousFrom)) return;
+  const nextOffset = offsetBefore(segment, position);
+  if (nextOffset === null || isInSequence(baseOffset, nextOffset, rules)) return;
   throw segment.suspect(
     `position ${position} of ${segment.logPath}: the batch ${describeFault("offset")}`,
   );

@@ -115,7 +115,7 @@ function translateAroundDamage(segment: Segment, offset: number): BatchPosition 
 
 /**
  * Returns the offset after the batch that ends at `position`, or the segment's base offset for
- * position 0. Returns null if a damaged range ends there.
+ * position 0. Returns null if a corrupt range ends there.
  */
 export function offsetBefore(segment: Segment, position: number): number | null {
   const damageEnd = segment.integrity.damage.findLast(({ end }) => end <= position)?.end;
