@@ -80,6 +80,28 @@ Deno.test("throttling: an operation that keeps failing times out although the cl
   assert(throttling.timeoutStartMs > t.clock.monotonic(), "the outage ends with its operation");
 });
 
+Deno.test("throttling: an outage is reported once, and only if a retry follows", async () => {
+  const countReports = async (timeoutMs: number) => {
+    const clock = new ManualClock();
+    let reports = 0;
+    const onOutage = () => reports++;
+    using cluster = new ClusterClient({ bootstrapServers: "unused.invalid:1", clock, onOutage });
+    const fail = () => {
+      throw new KafkaError("LEADER_NOT_AVAILABLE");
+    };
+    let hasEnded = false;
+    void Promise.allSettled([1, 2].map(() => cluster.withRetries(fail, timeoutMs)))
+      .then(() => hasEnded = true);
+    await waitUntil(() => {
+      if (!hasEnded) clock.advance(1_000);
+      return hasEnded;
+    });
+    return reports;
+  };
+  assertEquals(await countReports(OUTAGE_MS), 0);
+  assertEquals(await countReports(2 * OUTAGE_MS), 1);
+});
+
 Deno.test("throttling: a fetch that never fits the quota shrinks, and then fails with the quota's name", async () => {
   await using t = setUp();
   t.broker.on(Fetch, () => ({ throttleTimeMs: t.broker.received.length === 1 ? 1 : THROTTLE_MS }));

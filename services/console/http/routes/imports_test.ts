@@ -1,6 +1,7 @@
 import { readValues } from "../../../../tests/support/wire_records.ts";
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { assert, assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
+import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
 import { ImportFailure } from "../../api/transfers.ts";
 import { RUNNING_MAX } from "../../records/imports.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
@@ -163,6 +164,21 @@ Deno.test("import API: the outcome of an aborted upload can be read and resumed"
   assertEquals(await fixture.values(), Array.from({ length: 2_001 }, (_, i) => `${i}`));
   const { items } = (await fixture.api.request("GET", "/imports")).body;
   assertEquals(items.map(({ state }: { state: string }) => state), ["completed", "failed"]);
+});
+
+Deno.test("import API: an import into a re-created topic fails, and offers no resume token", async () => {
+  await using fixture = await start();
+  async function* upload(): AsyncGenerator<Uint8Array> {
+    yield encode(`key,value\n${rows(0, 2_000)}`);
+    await fixture.until("mine", ({ written }) => written === 2_000);
+    const client = await fixture.api.node.connect();
+    await client.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 10_000 });
+    await createTopic(client, "t");
+    yield encode(rows(2_000, 2_001));
+  }
+  const { status, body } = await fixture.post(ReadableStream.from(upload()), "id=mine");
+  assertEquals([status, body.resume, await fixture.values()], [409, null, []]);
+  assertMatch(body.error.message, /whole file again\. Records written: 2000, unconfirmed: 0\.$/);
 });
 
 Deno.test("import API: concurrent imports are limited, and previews still run", async () => {
