@@ -163,12 +163,17 @@ export class NonblockingRead {
     return this.loadCounts?.get(version) ?? 0;
   }
 
+  /** Returns the lowest position whose bytes are retained, or 0 if there is none. */
+  private scanStartOf({ version }: LoadableFile): number {
+    const blocks = this.loads?.filter((each) => each.version === version && each.bytes !== null);
+    return blocks?.length ? Math.min(...blocks.map(({ position }) => position)) : 0;
+  }
+
   private loadBlock(file: LoadableFile, position: number, lengthMin: number): Promise<void> {
     const length = Math.max(lengthMin, Math.min(BLOCK_BYTES_MIN, file.size - position));
     const earlierLoads = this.loadCountOf(file);
     // Each attempt repeats a scan from its start, so its readahead doubles to keep attempts few.
-    const first = this.loads?.find((each) => each.version === file.version && each.bytes !== null);
-    const scannedBytes = earlierLoads < LOOKUP_LOADS_MAX ? 0 : position - (first?.position ?? 0);
+    const scannedBytes = earlierLoads < LOOKUP_LOADS_MAX ? 0 : position - this.scanStartOf(file);
     (this.loadCounts ??= new Map()).set(file.version, earlierLoads + 1);
     return this.record(file, position, length, async () => {
       let bytes = NO_BYTES;

@@ -67,6 +67,19 @@ Deno.test("nonblocking read: a long scan takes few attempts, and ends despite ev
   }
 });
 
+Deno.test("nonblocking read: a scan that starts before an earlier load also reads ahead", async () => {
+  const test = await ColdLog.of({}, (log) => {
+    for (let i = 0; i < 40; i++) log.append(LARGE);
+  });
+  const segment = test.log.segments.first;
+  const block = new Uint8Array(8 * 1024);
+  await test.run(() => {
+    segment.readInto(block, segment.size - block.length);
+    for (let at = 0; at < segment.size; at += block.length) segment.readInto(block, at);
+  });
+  assertEquals(test.blockingReads, []);
+});
+
 Deno.test("nonblocking read: aborted transactions come from an uncached index", async () => {
   const test = await ColdLog.of({}, (log) => {
     log.appendBatch(producerBatch(9, 0, 0, { transactional: true }).bytes);
