@@ -130,9 +130,11 @@ export function verifyUnchecked(
   length: number,
   expected: ExpectedBatches,
 ): void {
-  const { position, size } = first;
+  const { position, size, lastOffset } = first;
   const end = verifyRange(segment, position, length, expected);
-  // If a second batch was verified, it has confirmed the offsets of the first.
-  if (end <= position + size) requireInSequence(segment, first, expected);
+  // A second batch confirms the offsets of the first, unless a gap between them is allowed.
+  const isConfirmed = end > position + size &&
+    lastOffset + 1 >= (expected.contiguousFrom ?? Infinity);
+  if (!isConfirmed) requireInSequence(segment, first, expected);
   if (end > position) segment.integrity.unchecked.onVerified(position, end, segment.size);
 }

@@ -134,40 +134,76 @@ Deno.test("verifyRange: verifies no more than the range, and no more than its li
   assertEquals(verifyRange(segment, 100, segment.size, EXPECTED), 300, "a batch exceeds the limit");
 });
 
-Deno.test("read checks: a read of a single batch never returns it with a corrupt base offset", () => {
-  const baseOffsets = [0, 5, 10, 15];
-  const endOffset = 20;
-  const batch = buildBatch(Array(5).fill({ value: new Uint8Array(1), timestamp: 0 }));
+const BASE_OFFSETS = [0, 5, 10, 15];
+const END_OFFSET = 20;
+const FIVE_RECORDS = buildBatch(Array(5).fill({ value: new Uint8Array(1), timestamp: 0 }));
 
-  /** Returns the position of the batch that is read, or null if the read is rejected. */
-  const read = (offset: number, storedOffsets: readonly number[], indexIntervalBytes: number) => {
-    const { segments, segment, files } = new TestSegments({ 0: [] }, { indexIntervalBytes });
-    segments.contiguousFrom = 0;
-    for (const baseOffset of baseOffsets) appendTo(segment, baseOffset, batch);
-    segment.finalize();
-    segment.releaseTail();
-    const stored = Uint8Array.from(storedOffsets.flatMap((it) => [...batchAt(it, batch).bytes]));
-    files.openExisting(segment.logPath).writeAt(stored, 0);
-    try {
-      return segments.slice(offset, 1, endOffset, endOffset, true)!.position;
-    } catch (error) {
-      if (error instanceof DamagedReadError) return null;
-      throw error;
-    }
-  };
+interface ReadCase {
+  readonly offset: number;
+  readonly bytesMax: number;
+  readonly indexIntervalBytes: number;
+  /** The base offsets in the file, and the index of the corrupt one. */
+  readonly stored: readonly number[];
+  readonly corrupt: number;
+}
 
-  for (const interval of [0, 4096]) {
-    for (let offset = 0; offset < endOffset; offset++) {
-      const intact = read(offset, baseOffsets, interval);
-      assertEquals(intact, Math.floor(offset / 5) * batch.length);
-      for (const [i, baseOffset] of baseOffsets.entries()) {
-        for (const bit of [1, 2, 4, 8, 16]) {
-          const stored = baseOffsets.with(i, baseOffset ^ bit);
-          const position = read(offset, stored, interval);
-          const isCorrect = position === intact && position !== i * batch.length;
-          assert(position === null || isCorrect, `offset ${offset} of ${stored}, ${interval}`);
-        }
+/** Yields reads of one and of all batches from every offset, with every low bit of a base offset flipped. */
+function* readCases(): Generator<ReadCase> {
+  const corruptions = BASE_OFFSETS.flatMap((baseOffset, corrupt) =>
+    [1, 2, 4, 8, 16].map((bit) => ({
+      corrupt,
+      stored: BASE_OFFSETS.with(corrupt, baseOffset ^ bit),
+    }))
+  );
+  for (const indexIntervalBytes of [0, 4096]) {
+    for (const bytesMax of [1, 4096]) {
+      for (let offset = 0; offset < END_OFFSET; offset++) {
+        for (const each of corruptions) yield { offset, bytesMax, indexIntervalBytes, ...each };
       }
     }
+  }
+}
+
+/** Returns the indexes of the batches that are read, or null if the read is rejected. */
+function readBatches(
+  { offset, bytesMax, indexIntervalBytes, stored }: ReadCase,
+  contiguousFrom: number,
+): number[] | null {
+  const { segments, segment, files } = new TestSegments({ 0: [] }, { indexIntervalBytes });
+  segments.contiguousFrom = contiguousFrom;
+  for (const baseOffset of BASE_OFFSETS) appendTo(segment, baseOffset, FIVE_RECORDS);
+  segment.finalize();
+  segment.releaseTail();
+  const bytes = Uint8Array.from(stored.flatMap((it) => [...batchAt(it, FIVE_RECORDS).bytes]));
+  files.openExisting(segment.logPath).writeAt(bytes, 0);
+  try {
+    const slice = segments.slice(offset, bytesMax, END_OFFSET, END_OFFSET, true);
+    if (slice === null) return [];
+    const first = slice.position / FIVE_RECORDS.length;
+    return Array.from({ length: slice.byteLength / FIVE_RECORDS.length }, (_, i) => first + i);
+  } catch (error) {
+    if (error instanceof DamagedReadError) return null;
+    throw error;
+  }
+}
+
+Deno.test("read checks: a read never returns a batch with a corrupt base offset", () => {
+  for (const each of readCases()) {
+    const first = Math.floor(each.offset / 5);
+    assertEquals(readBatches({ ...each, stored: BASE_OFFSETS }, 0)?.[0], first);
+    const batches = readBatches(each, 0);
+    const isCorrect = batches?.[0] === first && !batches.includes(each.corrupt);
+    assert(batches === null || isCorrect, JSON.stringify(each));
+  }
+});
+
+// There, a raised base offset can look like a gap, which only the background verification detects.
+Deno.test("read checks: in a compacted range, a read never returns a batch that overlaps the previous one", () => {
+  for (const each of readCases()) {
+    const { offset, stored, corrupt } = each;
+    const intact = readBatches({ ...each, stored: BASE_OFFSETS }, END_OFFSET);
+    assertEquals(intact?.[0], Math.floor(offset / 5));
+    const overlaps = stored[corrupt] < BASE_OFFSETS[corrupt];
+    assert(!(overlaps && readBatches(each, END_OFFSET)?.includes(corrupt)), JSON.stringify(each));
   }
 });
