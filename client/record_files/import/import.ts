@@ -124,11 +124,11 @@ export class RecordImport {
    */
   async run(input: AsyncIterable<Uint8Array>): Promise<void> {
     const { signal } = this.stopped;
+    // Stopping must not wait for input, the registry or a broker that does not respond.
+    const stopped = new Promise((resolve) => signal.addEventListener("abort", resolve));
     let failure: { readonly error: unknown } | null = null;
     try {
       signal.throwIfAborted();
-      // Stopping must not wait for input, the registry or a broker that does not respond.
-      const stopped = new Promise((resolve) => signal.addEventListener("abort", resolve));
       await Promise.race([this.prepare().then(() => this.readAll(input)), stopped]);
     } catch (error) {
       failure = { error };
@@ -137,6 +137,7 @@ export class RecordImport {
       if (!isVerified) this.writer?.discard();
     }
     await this.writer?.close();
+    if (failure === null && !signal.aborted) await Promise.race([this.confirmTopic(), stopped]);
     // A failed write matters more than a file error, because records before that line are missing too.
     if (signal.aborted) failure = { error: signal.reason };
     this.finish(failure !== null);
@@ -176,6 +177,22 @@ export class RecordImport {
         this.reject({ line, ordinal, message: `${errorName}: ${message}`, options });
       },
     });
+  }
+
+  /**
+   * Stops the import unless its topic still exists. Before Produce v13, a broker accepts writes to a re-created
+   * topic without an error.
+   */
+  private async confirmTopic(): Promise<void> {
+    const { cluster, topic, target, followsRecreatedTopic } = this.options;
+    if (followsRecreatedTopic || this.report.written === 0) return;
+    cluster.invalidateTopic(topic);
+    try {
+      const { topicId } = await cluster.withRetries(() => cluster.topic(topic));
+      requireSameTopic(topic, target, topicId);
+    } catch (error) {
+      this.stopped.abort(error);
+    }
   }
 
   private finish(hasFailed: boolean): void {

@@ -69,8 +69,8 @@ class Fixture implements AsyncDisposable {
     return { report: job.report, error, resumeToken: job.report.resumeToken ?? undefined };
   }
 
-  /** Imports two records, and re-creates the topic between them. */
-  async runAcrossRecreation(options: Partial<ImportOptions> = {}) {
+  /** Imports a record, re-creates the topic, and imports the remaining lines. */
+  async runAcrossRecreation(rest: readonly string[], options: Partial<ImportOptions> = {}) {
     await this.newTopic(1);
     using cluster = this.client();
     const job = await this.job(cluster, options);
@@ -80,7 +80,7 @@ class Fixture implements AsyncDisposable {
       await waitFor(() => job.report.written === 1 || null, "the first record");
       await deleteTopics(cluster, [topic]);
       await createTopic(await node.connect(), topic, { partitions: 1 });
-      yield* inputOf([line(1)]);
+      yield* inputOf(rest);
     }
     const error = await job.run(input()).then(() => null, (error: Error) => error);
     return { report: job.report, error };
@@ -269,12 +269,16 @@ Deno.test("import: a slow input is written as it arrives, and stopping does not 
 
 Deno.test("import: fails without a resume token if the topic is re-created, unless it may follow", async () => {
   await using fixture = await Fixture.open();
-  const { error, report } = await fixture.runAcrossRecreation();
-  assert(error instanceof TopicRecreatedError, String(error));
-  assertEquals([report.resumeToken, report.unconfirmed], [null, []]);
-  assertEquals(await fixture.values(), []);
+  // Without a second record, no Produce response reveals it, as on a broker that lacks Produce v13.
+  for (const rest of [[line(1)], []]) {
+    const { error, report } = await fixture.runAcrossRecreation(rest);
+    assert(error instanceof TopicRecreatedError, String(error));
+    assertEquals([report.resumeToken, report.unconfirmed], [null, []]);
+    assertEquals(await fixture.values(), []);
+  }
 
-  assertEquals((await fixture.runAcrossRecreation({ followsRecreatedTopic: true })).error, null);
+  const followed = await fixture.runAcrossRecreation([line(1)], { followsRecreatedTopic: true });
+  assertEquals(followed.error, null);
   assertEquals(await fixture.values(), [1]);
 });
 
