@@ -202,6 +202,18 @@ Deno.test("handover: replaces several unreachable leaders, although no single br
   assertEquals(fixture.leaderOf("t5"), 1);
 });
 
+Deno.test("handover: a broker that is too slow to lead does not replace a leader that it cannot reach", async () => {
+  const fixture = new Fixture([1, 2]);
+  fixture.cluster.createTopic("t", [[2, 1]]);
+  const lossy = { waits: [stalled(2, 3_000)] };
+  const witness = { waits: [stalled(1, 3_000)] };
+  await fixture.run({ 2: witness });
+  await fixture.run({ 1: lossy, 2: witness });
+  assertEquals(fixture.manager.slowBroker?.id, 1);
+  await fixture.run({ 1: { ...lossy, unreachable: [2] }, 2: witness }, 5_000);
+  assertEquals(fixture.leaderOf("t"), 2);
+});
+
 Deno.test("handover: moves up to 10,000 partitions in one operation", async () => {
   const fixture = new Fixture([1, 2]);
   for (const name of ["t", "u"]) fixture.cluster.createTopic(name, Array(5_001).fill([1, 2]));
