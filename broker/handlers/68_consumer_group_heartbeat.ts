@@ -27,11 +27,11 @@ export const consumerGroupHeartbeat = apiHandler({
     const topicAccess = topicAccessOf(context);
     const origin = { ...originOf(context), topicAccess };
     const heartbeat = () =>
-      groups.write(groupId, (shard) => shard.consumer.heartbeat(origin, request));
+      groups.heartbeat(groupId, (shard) => shard.consumer.heartbeat(origin, request));
     if (topicAccess === undefined) return heartbeat();
     // The first command's records are replayed before the second runs, and both are appended together.
     return Promise.all([
-      groups.write(groupId, (shard) => shard.consumer.patterns.restrict(request, topicAccess)),
+      groups.heartbeat(groupId, (shard) => shard.consumer.patterns.restrict(request, topicAccess)),
       heartbeat(),
     ]).then(([, response]) => response);
   },

@@ -86,7 +86,7 @@ export const streamsGroupHeartbeat = apiHandler({
     if (!groups.isStreamsProtocolEnabled) throw new KafkaError("UNSUPPORTED_VERSION");
     checkStreamsGroupHeartbeat(request);
     const origin = originOf(context);
-    const { response, missingTopics } = await groups.write(
+    const { response, missingTopics } = await groups.heartbeat(
       request.groupId,
       (shard) => shard.streams.heartbeat(origin, request),
     );

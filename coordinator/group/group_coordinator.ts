@@ -82,6 +82,7 @@ export class GroupCoordinator {
       ...options,
       persister: options.sharePersister,
       write: (groupId, command) => this.write(groupId, command),
+      heartbeat: (groupId, command) => this.heartbeat(groupId, command),
     });
     this.runtime = new CoordinatorRuntime<GroupRecord, GroupShard>({
       ...options,
@@ -174,6 +175,19 @@ export class GroupCoordinator {
     } catch (error) {
       throw translateError(error);
     }
+  }
+
+  /**
+   * Like `write`, for a command that reads no committed offsets. If it changes nothing, it does not
+   * wait for other clients' commits, which a slow fsync or follower can delay.
+   */
+  heartbeat<R>(
+    groupId: string,
+    command: (shard: GroupShard) => CoordinatorResult<GroupRecord, R>,
+  ): Promise<R> {
+    return this.write(groupId, (shard) => {
+      return { ...command(shard), dependsBelow: shard.membershipEndOffset };
+    });
   }
 
   /**

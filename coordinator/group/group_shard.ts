@@ -52,6 +52,8 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   readonly streams: StreamsGroups;
   readonly offsets: OffsetManager;
   readonly usage: GroupUsage;
+  /** The end of the last record in the log that is not a committed offset. */
+  membershipEndOffset = 0;
   /**
    * Deleted topics whose offsets still need tombstones. Only commits before `endOffset` in the log
    * are deleted.
@@ -86,10 +88,9 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
 
   replay(record: GroupRecord, offset: number, producerId: number): void {
     this.usage.replay(record);
+    if (isOffset(record)) return this.offsets.replay(record, offset, producerId);
+    this.membershipEndOffset = offset + 1;
     switch (record.type) {
-      case "LegacyOffsetCommit":
-      case "OffsetCommit":
-        return this.offsets.replay(record, offset, producerId);
       case "GroupMetadata":
         return this.classic.replay(record);
       case "ConsumerGroupMetadata":

@@ -249,8 +249,10 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
    */
   write<R>(command: (shard: S) => CoordinatorResult<T, R>, { isLimited = true } = {}): Promise<R> {
     return this.execute(command, (result, resolve, reject) => {
-      const { records, response, onCommitted, nonAtomic, ephemeral } = result;
-      if (ephemeral === true && records.length === 0) return resolve(response);
+      const { records, response, onCommitted, nonAtomic, ephemeral, dependsBelow } = result;
+      const isSettled = ephemeral === true ||
+        (onCommitted === undefined && (dependsBelow ?? Infinity) <= this.log.committedOffset);
+      if (isSettled && records.length === 0) return resolve(response);
       try {
         if (isLimited) this.admit(records);
         if (nonAtomic === true) this.writer.appendNonAtomic(records);

@@ -35,6 +35,11 @@ export interface CoordinatorResult<T, R = void> {
    * is sent without waiting for earlier commits.
    */
   readonly ephemeral?: true;
+  /**
+   * If there are no records, the response depends only on the earlier records below this offset.
+   * It does not wait for later ones if those are committed.
+   */
+  readonly dependsBelow?: number;
 }
 
 /** The services that the runtime provides to a shard. */

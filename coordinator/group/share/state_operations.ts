@@ -47,6 +47,8 @@ type PartitionsByTopic = Iterable<readonly [topicId: string, partitions: Iterabl
 
 export interface ShareStateOperationsOptions {
   readonly write: <R>(groupId: string, command: Command<R>) => Promise<R>;
+  /** See `GroupCoordinator.heartbeat`. */
+  readonly heartbeat: <R>(groupId: string, command: Command<R>) => Promise<R>;
   readonly persister: ShareStatePersister;
   readonly image: () => MetadataImage;
   readonly scheduler: Scheduler;
@@ -79,7 +81,7 @@ export class ShareStateOperations {
     request: ShareGroupHeartbeatRequest,
   ): Promise<ShareGroupHeartbeatResponse> {
     const { groupId } = request;
-    const { response, needsInitialization, needsStateCheck } = await this.options.write(
+    const { response, needsInitialization, needsStateCheck } = await this.options.heartbeat(
       groupId,
       ({ share }) => share.heartbeats.handle(origin, request),
     );

@@ -17,7 +17,7 @@ import { TestRuntime } from "../../../testing/test_runtime.ts";
 import { GroupSettings } from "../../group_settings.ts";
 import { GroupShard } from "../../group_shard.ts";
 import { ShareGroup } from "../share_group.ts";
-import { ShareStateOperations } from "../state_operations.ts";
+import { ShareStateOperations, type ShareStateOperationsOptions } from "../state_operations.ts";
 
 export const GROUP_ID = "g";
 
@@ -41,8 +41,11 @@ export class TestShareGroups {
     this.settings = new GroupSettings(new BrokerConfig(new Map(Object.entries(values))), image);
     this.shard = this.replayed(runtime.records);
     runtime.replay = (record, offset, producerId) => this.shard.replay(record, offset, producerId);
+    const write: ShareStateOperationsOptions["write"] = (_, command) =>
+      Promise.try(() => runtime.run(command(this.shard)));
     this.operations = new ShareStateOperations({
-      write: (_, command) => Promise.try(() => runtime.run(command(this.shard))),
+      write,
+      heartbeat: write,
       persister: this.persister,
       image,
       scheduler: new Scheduler(runtime.clock, queueMicrotask),
