@@ -33,8 +33,9 @@ import { removeWhenClosed, renameWithOpenFiles, retryWhileBusy } from "./busy_fi
 import { isSystemDescriptor } from "./file_descriptor.ts";
 import { releaseReplaced } from "./release_replaced.ts";
 import { isScratchPath } from "./scratch_directory.ts";
+import { hasDurableSyncfs } from "./file_system_type.ts";
 import { canSyncRange, syncRange } from "./sync_range.ts";
-import { dirtyLimitBytes } from "../os/dirty_limit.ts";
+import { dirtyBytes, dirtyLimitBytes } from "../os/dirty_limit.ts";
 import { CachedRanges } from "./page_cache.ts";
 import { linuxLibc } from "../os/libc.ts";
 import { SerialQueue } from "../async/serial_queue.ts";
@@ -67,6 +68,18 @@ export interface FileHandle {
   writeBack(position: number, length: number, waits: boolean): Promise<boolean>;
   /** A blocking fsync. Use it only in workers, in offline tools, or before the node listens. */
   sync(): void;
+  close(): void;
+}
+
+/** An open file system. */
+export interface DiskHandle {
+  /** The bytes that the machine has not written to its disks yet, or infinity if that is unknown. */
+  dirtyBytes(): number;
+  /**
+   * Like `FileSystem.syncDisk`, and also rejects for an error that another caller has already
+   * received, if it occurred after the handle was opened.
+   */
+  sync(): Promise<void>;
   close(): void;
 }
 
@@ -156,6 +169,8 @@ export interface FileSystem {
    * this is much faster than syncing each one.
    */
   syncDisk(path: string): Promise<void>;
+  /** Opens the file system of a directory. Returns null if its sync cannot replace an fsync. */
+  openDisk(directory: string): DiskHandle | null;
   rename(from: string, to: string): void;
   /**
    * Creates a hard link. `to` must not exist. Fails across file systems and on some types of them.
@@ -342,7 +357,13 @@ class SystemFile implements FileHandle {
     if (this.isScratch) return;
     const { descriptor } = this;
     if (descriptor === null) throw new Error("syncfs is not available for this file system");
-    if (await linuxLibc()!.syncfs(descriptor) !== 0) throw new SyncError();
+    this.callsInFlight++;
+    try {
+      if (await linuxLibc()!.syncfs(descriptor) !== 0) throw new SyncError("syncfs");
+    } finally {
+      this.callsInFlight--;
+      this.closeIfUnused();
+    }
   }
 
   sync(): void {
@@ -549,6 +570,15 @@ export const systemFiles: FileSystem = {
     } finally {
       directory.close();
     }
+  },
+  openDisk(path) {
+    if (!systemFiles.canSyncDisk) return null;
+    const directory = new SystemFile(path, "r");
+    if (directory.descriptor !== null && hasDurableSyncfs(directory.descriptor)) {
+      return { dirtyBytes, sync: () => directory.syncDisk(), close: () => directory.close() };
+    }
+    directory.close();
+    return null;
   },
   rename: (from, to) => renameWithOpenFiles(systemFiles, renameSync, from, to),
   link: (from, to) => linkSync(from, to),

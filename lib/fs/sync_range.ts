@@ -1,23 +1,15 @@
 /** Writeback of a part of a file with Linux's `sync_file_range(2)`. */
 import { linuxLibc } from "../os/libc.ts";
+import { hasRangeWriteback } from "./file_system_type.ts";
 
 const WAIT_BEFORE = 1;
 const WRITE = 2;
 const WAIT_AFTER = 4;
 
-/** The size of `struct statfs` is at most this. Its first field is the file system type. */
-const STATFS_BYTES = 256;
-
-/** On overlayfs and ZFS the call succeeds, but writes nothing. */
-const UNSUPPORTED_FILE_SYSTEMS: ReadonlySet<number> = new Set([0x794c7630, 0x2fc12fc1]);
-
 /** Whether `syncRange` works for this file. Some sandboxes reject the call. */
 export function canSyncRange(descriptor: number): boolean {
-  const linux = linuxLibc();
-  const status = new Uint32Array(STATFS_BYTES / Uint32Array.BYTES_PER_ELEMENT);
-  return linux !== null && linux.fstatfs(descriptor, status) === 0 &&
-    !UNSUPPORTED_FILE_SYSTEMS.has(status[0]) &&
-    linux.probeSyncFileRange(descriptor, 0n, 0n, 0) === 0;
+  return hasRangeWriteback(descriptor) &&
+    linuxLibc()!.probeSyncFileRange(descriptor, 0n, 0n, 0) === 0;
 }
 
 /**

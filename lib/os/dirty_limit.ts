@@ -1,4 +1,4 @@
-/** Computes how much unwritten file data Linux allows, as `domain_dirty_limits` in the kernel does. */
+/** How much unwritten file data Linux has, and how much it allows (`domain_dirty_limits`). */
 import { cgroupMemoryLimit } from "./cgroup_memory.ts";
 import { type ReadFile, readNumber, readProcFile } from "./proc_file.ts";
 
@@ -21,4 +21,10 @@ export function dirtyLimitBytes(
   const systemLimit = readNumber(read, "/proc/sys/vm/dirty_bytes") || available * percent / 100;
   const cgroupAvailable = Math.max(0, cgroupMemoryLimit(read) - residentBytes);
   return Math.floor(systemLimit * Math.min(1, cgroupAvailable / available));
+}
+
+/** Returns the bytes that the machine is writing or has yet to write, or infinity if unknown. */
+export function dirtyBytes(read: ReadFile = readProcFile): number {
+  const found = /^Dirty:\s+(\d+) kB\nWriteback:\s+(\d+)/m.exec(read("/proc/meminfo") ?? "");
+  return found === null ? Infinity : (Number(found[1]) + Number(found[2])) * 1024;
 }

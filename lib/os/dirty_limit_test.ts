@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { dirtyLimitBytes } from "./dirty_limit.ts";
+import { dirtyBytes, dirtyLimitBytes } from "./dirty_limit.ts";
 
 const MIB = 1024 * 1024;
 
@@ -32,4 +32,9 @@ Deno.test("dirtyLimitBytes() applies the memory limit of a cgroup or its ancesto
     "/sys/fs/cgroup/memory/memory.limit_in_bytes": limit,
   };
   assertEquals(limitMib(version1), 100);
+});
+
+Deno.test("dirtyBytes() adds the pages under writeback, and is infinite without /proc", () => {
+  const meminfo = "Zswapped: 0 kB\nDirty:      1024 kB\nWriteback:   2048 kB\nWritebackTmp: 7 kB\n";
+  assertEquals([dirtyBytes(() => meminfo), dirtyBytes(() => null)], [3 * MIB, Infinity]);
 });

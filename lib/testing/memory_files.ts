@@ -7,7 +7,14 @@
  * default, or with `withSyncedNames` only after the directory is synced.
  */
 import { sumOf } from "../collections/sum.ts";
-import type { DirectoryEntry, DiskSpace, FileHandle, FileStatus, FileSystem } from "../fs/files.ts";
+import type {
+  DirectoryEntry,
+  DiskHandle,
+  DiskSpace,
+  FileHandle,
+  FileStatus,
+  FileSystem,
+} from "../fs/files.ts";
 import type { DiskCapacity, DiskUsage } from "./disk_capacity.ts";
 import { MemoryFile, PAGE_BYTES } from "./memory_file.ts";
 import type { Random } from "../random.ts";
@@ -442,6 +449,15 @@ export class MemoryFiles implements FileSystem {
     if (this.diskDelay !== null) await this.diskDelay;
     for (const file of this.files.values()) file.sync();
     this.inBackground(() => this.directories.forEach((_, each) => this.syncDirectory(each)));
+  }
+
+  /** What `DiskHandle.dirtyBytes` returns. */
+  machineDirtyBytes = 0;
+
+  openDisk(directory: string): DiskHandle | null {
+    if (!this.canSyncDisk) return null;
+    const dirtyBytes = () => this.machineDirtyBytes;
+    return { dirtyBytes, sync: () => this.syncDisk(directory), close() {} };
   }
 
   async syncDirectoryInBackground(path: string): Promise<void> {

@@ -52,6 +52,7 @@ export function withEmfileRetry(files: FileSystem, releaseHandle: () => boolean)
       return files.canSyncDisk;
     },
     syncDisk: (path) => retryAsync(() => files.syncDisk(path)),
+    openDisk: (directory) => retry(() => files.openDisk(directory)),
     link: (from, to) => files.link(from, to),
     rename: (from, to) => files.rename(from, to),
     setModified: (path, modifiedMs) => files.setModified(path, modifiedMs),

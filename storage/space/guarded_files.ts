@@ -5,6 +5,7 @@
  */
 import {
   type DirectoryEntry,
+  type DiskHandle,
   type DiskSpace,
   type FileHandle,
   type FileStatus,
@@ -229,6 +230,13 @@ export class GuardedFiles implements FileSystem {
   /** It is not watched, because it also waits for the writes of other processes. */
   syncDisk(path: string): Promise<void> {
     return this.files.syncDisk(path);
+  }
+
+  openDisk(directory: string): DiskHandle | null {
+    const handle = this.files.openDisk(directory);
+    const watchdog = this.diskAt(directory)?.watchdog;
+    if (handle === null || watchdog === undefined) return handle;
+    return { ...handle, sync: () => watchdog.watch("syncfs", directory, handle.sync()) };
   }
 
   private change(path: string, change: () => void): void {
