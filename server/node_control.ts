@@ -8,7 +8,7 @@ import { ApiVersions } from "../protocol/messages/18_api_versions.ts";
 import { ControllerChannel, type LocalHandler } from "../broker/dispatch/controller_channel.ts";
 import { InternalTopicMonitor } from "./internal_topic_monitor.ts";
 import { BrokerLifecycle } from "../broker/lifecycle/lifecycle.ts";
-import { newIncarnationId } from "./monitoring/placement/colocation.ts";
+import { newIncarnationId } from "../cluster/image/machines.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";

@@ -19,6 +19,7 @@ import { RoutingPersister } from "../broker/share/routing_persister.ts";
 import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";
 import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
 import { markerWriter } from "../broker/transactions/write_markers.ts";
+import { runsOnOneMachine } from "../cluster/image/machines.ts";
 import type { Environment } from "./environment.ts";
 import { coordinatorBytesMax } from "../coordinator/runtime/state_budget.ts";
 import { heapLimitBytes } from "../lib/os/heap_limit.ts";
@@ -104,6 +105,7 @@ export class NodeCoordinators {
       ...common,
       settings: transactions.settings,
       lastShutdown: lastShutdownOf(logs.directories, environment.files, clock.system ?? clock),
+      isOnOneMachine: () => runsOnOneMachine(image(), nodeId),
       findUnfinished: (producerIds) => findUnfinished({ ...withPeers, transactions }, producerIds),
     });
     const { txnPartitions, writeMarker, transactionMonitor: monitor } = this;

@@ -4,12 +4,12 @@ import { createScratchDirectory, releaseScratchDirectory } from "../lib/fs/scrat
 
 type Configs = Readonly<Record<string, string>>;
 
-/**
- * Returns the data directory to use in a temporary directory. The default object store is next to
- * the data directory, so with tiered storage both must be subdirectories.
- */
-export function temporaryDataDirectory(root: string, configs: Configs): string {
-  return "remote.log.storage.system.enable" in configs ? joinPath(root, "data") : root;
+/** Completes the configs of nodes whose data is in the temporary directory `root`. */
+export function inTemporaryDirectory(root: string, configs: Configs): Configs {
+  // The default object store is next to the data directory, so both must be subdirectories.
+  const directory = "remote.log.storage.system.enable" in configs ? joinPath(root, "data") : root;
+  // Nothing reads the directory after a power failure.
+  return { "takhin.acks.fsync.enable": "false", ...configs, "log.dirs": directory };
 }
 
 /**
@@ -30,7 +30,7 @@ export async function withTemporaryData<T>(
     exists = false;
   };
   try {
-    return await start({ ...config, "log.dirs": temporaryDataDirectory(path, config) }, remove);
+    return await start(inTemporaryDirectory(path, config), remove);
   } catch (error) {
     remove();
     throw error;

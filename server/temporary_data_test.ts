@@ -23,6 +23,7 @@ Deno.test("withTemporaryData() deletes the directory on release, which is idempo
       const path = config["log.dirs"];
       assertEquals(config, {
         "listeners": "PLAINTEXT://127.0.0.1:0",
+        "takhin.acks.fsync.enable": "false",
         "num.partitions": "3",
         "log.dirs": path,
       });

@@ -20,6 +20,7 @@ type Rule = "allowed" | "start" | "mixed" | "open" | "start,open";
 
 /** These affect only the node that has them, or only a feature that another rule refuses. */
 const LOCAL_KEYS = `
+  acks.fsync.enable
   audit.log audit.topic connect.address connect.enable connect.file.dirs connect.plugin.dirs
   connect.protected.paths connect.s3.role.locations connect.secret.dirs connect.secret.variables
   connect.worker.memory.bytes connect.workers.max coordinator.state.max.bytes encryption.keys

@@ -1,5 +1,6 @@
 /** Converts the read of a partition to its entry in a Fetch response. */
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
+import { SYNC_REQUEST } from "../../protocol/data/sync_request.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LeaderHints } from "../handlers/shared/leader_hints.ts";
 import type { PartitionData } from "./fetch_partition.ts";
@@ -8,7 +9,7 @@ import type { PartitionRead } from "./read_partitions.ts";
 /** The first version whose clients understand KAFKA_STORAGE_ERROR. */
 const STORAGE_ERROR_VERSION = 6;
 const LEADER_HINTS_VERSION = 16;
-const SNAPSHOT_ID_VERSION = 12;
+const TAGGED_FIELDS_VERSION = 12;
 
 export const NO_RECORDS = new Uint8Array(0);
 
@@ -23,16 +24,18 @@ export function successfulData(
 ): PartitionData {
   const info = read.info!;
   const withAborted = isolation === "committed" && !info.tooLarge && info.divergingEpoch === null;
+  const hasTags = version >= TAGGED_FIELDS_VERSION;
   return {
     partitionIndex: read.partition.index,
     highWatermark: info.highWatermark,
     lastStableOffset: info.lastStableOffset,
     logStartOffset: info.logStartOffset,
     divergingEpoch: info.divergingEpoch ?? undefined,
-    snapshotId: version >= SNAPSHOT_ID_VERSION ? read.purgeNotice : undefined,
+    snapshotId: hasTags ? read.purgeNotice : undefined,
     abortedTransactions: withAborted ? info.abortedTransactions : null,
     preferredReadReplica: read.preferredReplica,
     records: info.slice ?? NO_RECORDS,
+    unknownTaggedFields: hasTags && read.requestsSync ? SYNC_REQUEST : undefined,
   };
 }
 

@@ -54,6 +54,8 @@ export interface PartitionRead {
   /** The preferred read replica, or -1. */
   readonly preferredReplica: number;
   readonly purgeNotice?: PurgeNotice;
+  /** Whether the follower must fsync the records before it acknowledges them. */
+  readonly requestsSync?: boolean;
 }
 
 export interface FetchReads {
@@ -216,6 +218,7 @@ function readPartition(
       changeCount,
       preferredReplica,
       purgeNotice: isReplicating ? partition.purgeNotice(params.replicaId, fetchOffset) : undefined,
+      requestsSync: isReplicating && partition.requestsSyncFrom(params.replicaId, fetchOffset),
     };
   } catch (error) {
     if (!(error instanceof KafkaError)) report(error, requested.topic!);

@@ -35,6 +35,8 @@ export interface TransactionMonitorOptions {
   readonly logger: LogOutput;
   readonly scheduler: Scheduler;
   readonly lastShutdown: LastShutdown;
+  /** Whether every running broker is on this machine. */
+  readonly isOnOneMachine: () => boolean;
   readonly findUnfinished: (
     producerIds: ReadonlySet<number>,
   ) => Promise<ReadonlyMap<number, DescribedTransaction>>;
@@ -194,7 +196,10 @@ export class TransactionMonitor {
   /** Whether the record predates a crash in which the coordinator may have lost records too. */
   private isRecovered(partition: Partition, offset: number): boolean {
     const { config, leaderEpochs } = partition.log;
-    if (this.options.lastShutdown === "clean" || config.syncsCommitMarkers) return false;
+    const { lastShutdown, isOnOneMachine } = this.options;
+    if (lastShutdown === "clean" || config.syncsCommitMarkers) return false;
+    // The coordinator and the partition have both fsynced every record that they acknowledged.
+    if (config.syncsAcks && isOnOneMachine()) return false;
     // The local coordinator can write markers before the monitor has started.
     const epoch = this.recoveredEpochs.get(partition) ?? -1;
     return partition.isInherited(offset) &&

@@ -87,6 +87,8 @@ export function appendChunk(
       log.appendAssigned(cipher.seal(batch).bytes);
     }
   } else log.appendAssigned(bytes);
+  // After a promotion, nothing would copy a lost tail again.
+  partition.commitDurably();
   space?.recordAppend(log.unwrittenBytes - unwrittenBytes);
   // Copied history would fill the tail cache, and evict the records of local producers.
   logs.whenFlushed(() => log.segments.active.releaseTail());

@@ -3,7 +3,8 @@
  *
  * A leader serves only in the epoch assigned by the metadata log. The high watermark is the
  * smallest flushed end offset in the ISR, and does not advance while the ISR is smaller than
- * `min.insync.replicas` (KIP-966).
+ * `min.insync.replicas` (KIP-966). If the ISR is on one machine, it passes a write with acks=all
+ * only once every member has fsynced it (ADR 88).
  */
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import { invariant } from "../../lib/invariant.ts";
@@ -64,6 +65,10 @@ export interface PartitionHost extends LeadershipHost {
   onFollowerProgress(brokerId: number): void;
   /** Whether the topic has replicas that are throttled while they are outside the ISR. */
   hasThrottledReplicas(topic: string): boolean;
+  /** Whether the broker is known to survive a power failure of this machine. */
+  isOnOtherMachine(brokerId: number): boolean;
+  /** See `LogSyncer.syncInBackground`. */
+  syncInBackground(log: PartitionLog): void;
 }
 
 export class Partition extends Watchable {
@@ -182,7 +187,11 @@ export class Partition extends Watchable {
     }
     const isNewEpoch = image.leaderEpoch > this.epoch;
     if (image.leader === this.host.nodeId) this.logIsrChange(image);
+    // The only replica has fsynced its committed records before the restart.
+    const wasSyncing = this.state === null ? image.replicas.length === 1 : this.syncsAcks;
     this.state = image;
+    // The records that were committed so far may have relied on another machine.
+    if (!wasSyncing && this.syncsAcks) this.host.syncInBackground(this.log);
     invariant(image.leaderEpoch >= this.epoch, "the leader epoch never decreases");
     this.epoch = image.leaderEpoch;
     this.log.isFollower = !this.isLeader && image.replicas.length > 1;
@@ -218,6 +227,32 @@ export class Partition extends Watchable {
     this.epochStartOffset = this.log.logEndOffset;
     this.heldAcksOffset = Math.min(this.heldAcksOffset, this.epochStartOffset);
     this.log.leaderEpochs.assign(this.epoch, this.epochStartOffset);
+    // The retry of an inherited write is a duplicate, which is acknowledged once it is committed.
+    if (this.isWatermarkLagging) this.commitDurably();
+  }
+
+  /** Whether this replica is in an ISR that one power failure could take down entirely. */
+  private get syncsAcks(): boolean {
+    const { state, host } = this;
+    if (state === null || !this.log.config.syncsAcks) return false;
+    for (const id of state.isr) if (host.isOnOtherMachine(id)) return false;
+    return state.isr.includes(host.nodeId);
+  }
+
+  /** Makes the appended records survive one machine's power failure by the time they are committed. */
+  commitDurably(): void {
+    if (this.syncsAcks) this.log.requestSync();
+  }
+
+  /** Whether a follower must fsync the records that it fetches from `offset`. */
+  requestsSyncFrom(replica: number, offset: number): boolean {
+    return offset < this.log.syncRequestOffset && !this.host.isOnOtherMachine(replica);
+  }
+
+  /** The end of the records that this replica allows to be committed. */
+  private get committableOffset(): number {
+    const { log, flushedOffset } = this;
+    return log.isSyncRequested ? Math.min(flushedOffset, log.syncedOffset) : flushedOffset;
   }
 
   /** Whether the partition serves nothing, because its log may be replaced. */
@@ -282,14 +317,16 @@ export class Partition extends Watchable {
     if (hasAdvanced) this.sampleWaits();
     // During a truncation, the log can end before the offset that was last flushed.
     if (hasAdvanced || this.truncation !== null) this.flushedOffset = endOffset;
-    if (this.raiseHighWatermark() || hasAdvanced) this.notify();
+    // A follower's fetcher also waits for a requested fsync, which follows the write.
+    const mayBeAwaited = !this.isLeader && this.log.syncRequestOffset > 0;
+    if (this.raiseHighWatermark() || hasAdvanced || mayBeAwaited) this.notify();
   }
 
   /** Whether all appended records have reached their required local durability. */
   get isFlushed(): boolean {
     const { localStartOffset, logEndOffset } = this.log;
     // A truncation can move an empty log beyond the flushed offset.
-    return Math.max(this.flushedOffset, localStartOffset) >= logEndOffset;
+    return Math.max(this.committableOffset, localStartOffset) >= logEndOffset;
   }
 
   /**
@@ -351,12 +388,13 @@ export class Partition extends Watchable {
     return truncation;
   }
 
-  /** Without followers, the high watermark is the flushed offset. */
+  /** Without followers, the high watermark is the committable offset. */
   private raiseHighWatermark(): boolean {
     if (!this.isLeader || this.isHeld || this.isrSize < this.minIsr) return false;
-    const { log, leadership, flushedOffset } = this;
+    const { log, leadership, committableOffset } = this;
     const { logEndOffset } = log;
-    const offset = leadership?.committedOffset(flushedOffset, logEndOffset) ?? flushedOffset;
+    const offset = leadership?.committedOffset(committableOffset, logEndOffset) ??
+      committableOffset;
     invariant(offset <= logEndOffset, "a leader has the records it commits", offset, logEndOffset);
     return log.raiseHighWatermark(offset);
   }
@@ -405,7 +443,7 @@ export class Partition extends Watchable {
     // The controller must learn when a slow broker could keep up again, which a throttle would hide.
     const isWatched = host.demotedId !== null && !host.hasThrottledReplicas(this.topic);
     const watchedId = isWatched ? host.demotedId : null;
-    this.isSampled = isLeading && leadership.tickWaits(this.flushedOffset, log, watchedId);
+    this.isSampled = isLeading && leadership.tickWaits(this.committableOffset, log, watchedId);
     return this.isSampled;
   }
 
@@ -526,7 +564,9 @@ export class Partition extends Watchable {
     try {
       const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction, prepared);
       this.traffic.recordAppend(info.lastOffset - info.firstOffset + 1, bytes.length);
-      this.onAppended(info.lastOffset + 1, origin === "client" && acks !== ACKS_ALL);
+      const isAcksOne = origin === "client" && acks !== ACKS_ALL;
+      if (!isAcksOne) this.commitDurably();
+      this.onAppended(info.lastOffset + 1, isAcksOne);
       return info;
     } catch (error) {
       if (error instanceof KafkaError && error.code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {

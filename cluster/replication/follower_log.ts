@@ -1,4 +1,6 @@
 /** Applies fetch responses to a follower's log (`ReplicaFetcherThread` in Kafka). */
+import type { TaggedFields } from "../../protocol/data/offset_origin.ts";
+import { hasSyncRequest } from "../../protocol/data/sync_request.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epoch_cache.ts";
@@ -11,6 +13,7 @@ export interface FetchedData {
   readonly records: Uint8Array | null;
   readonly highWatermark: number;
   readonly logStartOffset: number;
+  readonly unknownTaggedFields?: TaggedFields;
 }
 
 /**
@@ -21,7 +24,10 @@ export interface FetchedData {
 export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch: number): number {
   const { records } = data;
   const length = records === null ? 0 : validLength(log, records, leaderEpoch);
-  if (length > 0) log.appendAssigned(records!.subarray(0, length));
+  if (length > 0) {
+    log.appendAssigned(records!.subarray(0, length));
+    if (hasSyncRequest(data.unknownTaggedFields)) log.requestSync();
+  }
   log.raiseHighWatermark(data.highWatermark);
   // A follower that has all committed records also has all that were uploaded.
   if (log.logEndOffset >= data.highWatermark) log.setMarker(UNVERIFIED_MARKER, false);

@@ -5,7 +5,9 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
 import { aboutEvery } from "../../lib/async/periodic.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
 import { isOnlineDirectory } from "../directory_ids.ts";
+import { brokersOnOtherMachines } from "../image/machines.ts";
 import {
   isEligibleForIsr,
   type MetadataImage,
@@ -82,6 +84,8 @@ export class Replication implements PartitionHost {
   isSessionLossConfirmed = false;
   private sessionCheckedMs = -Infinity;
   private cachedOutOfSession = false;
+  /** The brokers on other machines, cached for one set of registrations. */
+  private otherMachines: { of: MetadataImage["brokers"]; ids: ReadonlySet<number> } | null = null;
 
   /** @param partitions Returns all partitions with an open local log. */
   constructor(
@@ -140,6 +144,18 @@ export class Replication implements PartitionHost {
 
   rackOf(brokerId: number): string | null {
     return this.image().brokers.get(brokerId)?.rack ?? null;
+  }
+
+  isOnOtherMachine(brokerId: number): boolean {
+    const { brokers } = this.image();
+    if (this.otherMachines?.of !== brokers) {
+      this.otherMachines = { of: brokers, ids: brokersOnOtherMachines(brokers, this.nodeId) };
+    }
+    return this.otherMachines.ids.has(brokerId);
+  }
+
+  syncInBackground(log: PartitionLog): void {
+    this.options.logs.syncInBackground(log);
   }
 
   failureTimeoutMs(brokerId = -1): number {

@@ -1,6 +1,7 @@
 /**
  * A `PartitionHost` for tests. It collects ISR proposals, and every broker is eligible by default.
  */
+import type { PartitionLog } from "../../storage/log/log.ts";
 import type { Partition, PartitionHost } from "../replicas/partition.ts";
 import type { IsrProposal } from "../replication/isr.ts";
 import type { IsrLog } from "../replication/isr_log.ts";
@@ -24,6 +25,9 @@ export class TestHost implements PartitionHost {
   isThrottled = false;
   readonly lastProgressMs = new Map<number, number>();
   readonly racks = new Map<number, string>();
+  /** The other brokers on this machine. */
+  readonly colocated = new Set<number>();
+  readonly backgroundSyncs: PartitionLog[] = [];
   /** Receives each partition whose waits must be sampled. */
   sampleWaits: (partition: Partition) => void = () => {};
   isrLog?: IsrLog;
@@ -67,6 +71,14 @@ export class TestHost implements PartitionHost {
 
   hasThrottledReplicas(): boolean {
     return this.isThrottled;
+  }
+
+  isOnOtherMachine(brokerId: number): boolean {
+    return brokerId !== this.nodeId && !this.colocated.has(brokerId);
+  }
+
+  syncInBackground(log: PartitionLog): void {
+    this.backgroundSyncs.push(log);
   }
 
   rackOf(brokerId: number): string | null {

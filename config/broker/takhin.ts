@@ -88,6 +88,13 @@ export const TAKHIN_CONFIGS = {
     update: "cluster-wide",
     internal: true,
   }),
+  "takhin.acks.fsync.enable": boolean(true, {
+    doc: "Whether writes with acks=all, committed offsets and transaction state are fsynced " +
+      "before they are acknowledged, if the partition's in-sync replicas are all on one machine. " +
+      "If false, a power failure of that machine can lose them, as in Kafka.",
+    update: "cluster-wide",
+    internal: true,
+  }),
   "takhin.slow.broker.demotion.enable": boolean(true, {
     doc: "Whether a broker that alone delays writes, or that its followers cannot reach, loses " +
       "its leaderships and leaves the ISRs that can spare it. If false, it is only reported.",

@@ -8,7 +8,7 @@ import { type ClusterPlan, planCluster } from "./cluster_plan.ts";
 import { isFree } from "./free_ports.ts";
 import { type Configs, type NodeConfigs, portOf } from "./node_configs.ts";
 import { startNode } from "../start_node.ts";
-import { temporaryDataDirectory } from "../temporary_data.ts";
+import { inTemporaryDirectory } from "../temporary_data.ts";
 
 export interface ClusterOptions {
   /** The number of nodes (default: 3). */
@@ -157,12 +157,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const { nodes: count = DEFAULT_NODES, config = {}, logger = SILENT } = options;
   const isTemporary = !("log.dirs" in config || "log.dir" in config);
   const directory = isTemporary ? createScratchDirectory() : null;
-  const defaults = { "listeners": "PLAINTEXT://127.0.0.1:0" };
-  const configs = {
-    ...defaults,
-    ...config,
-    ...directory === null ? {} : { "log.dirs": temporaryDataDirectory(directory, config) },
-  };
+  const listening = { "listeners": "PLAINTEXT://127.0.0.1:0", ...config };
+  const configs = directory === null ? listening : inTemporaryDirectory(directory, listening);
   const plan = planCluster(configs, count, { files: systemFiles, random: systemRandom });
   const cluster = new Cluster(plan, logger, directory);
   try {

@@ -216,6 +216,27 @@ export class PartitionLog {
     return this.parts.progress.isForced && this.config.flushMessages > 1;
   }
 
+  /** Schedules an fsync of all appended records, which writes with acks=1 do not wait for. */
+  requestSync(): void {
+    this.parts.progress.requestedOffset = this.logEndOffset;
+    this.environment.onDirty(this);
+  }
+
+  /** The log end offset at the last call of `requestSync`. */
+  get syncRequestOffset(): number {
+    return this.parts.progress.requestedOffset;
+  }
+
+  /** The result of the last call of `sync`. */
+  get syncedOffset(): number {
+    return this.parts.progress.fulfilledOffset;
+  }
+
+  /** Whether the fsync of `requestSync` has not completed yet. */
+  get isSyncRequested(): boolean {
+    return this.syncRequestOffset > this.syncedOffset;
+  }
+
   /**
    * Schedules the fsync that `flush.messages` still requires for records that survived a crash in the
    * page cache. Returns the offset below which a newly opened log's records may be acknowledged.
@@ -542,6 +563,8 @@ export class PartitionLog {
       this.producerState.copyFrom(original.producerState);
       this.purges.copyFrom(original.purges);
       this.offsets.adoptHighWatermark(original.highWatermark);
+      this.parts.progress.requestedOffset = original.syncRequestOffset;
+      this.parts.progress.fulfilledOffset = original.syncedOffset;
     });
     this.raiseLogStart(original.logStartOffset);
     for (const marker of this.parts.markers) this.setMarker(marker, original.hasMarker(marker));

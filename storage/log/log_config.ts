@@ -71,6 +71,8 @@ export interface LogConfig {
   readonly flushMessages: number;
   /** The maximum time that appended records stay unsynced. */
   readonly flushMs: number;
+  /** Whether acks=all waits for an fsync if the in-sync replicas share one machine. */
+  readonly syncsAcks: boolean;
   readonly compressionType: TopicCompression;
   readonly compressionLevels: CompressionLevels;
   /** Whether appended batches are encrypted (`takhin.encryption`). */
@@ -114,6 +116,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   deleteRetentionMs: 24 * 60 * 60 * 1000,
   flushMessages: Infinity,
   flushMs: Infinity,
+  syncsAcks: false,
   compressionType: "producer",
   compressionLevels: { gzip: -1, zstd: 3 },
   encrypted: false,
@@ -157,6 +160,7 @@ export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig
     deleteRetentionMs: topic.number("delete.retention.ms"),
     flushMessages: topic.number("flush.messages"),
     flushMs: topic.number("flush.ms"),
+    syncsAcks: broker.boolean("takhin.acks.fsync.enable"),
     compressionType: topic.text("compression.type") as TopicCompression,
     compressionLevels: {
       gzip: topic.number("compression.gzip.level"),

@@ -11,8 +11,8 @@ function configOf(topic: Record<string, string>, broker: Record<string, string> 
   return logConfigOf(new TopicConfig(entries(topic), brokerConfig), brokerConfig);
 }
 
-Deno.test("log config: defaults match Kafka's", () => {
-  assertEquals(configOf({}), DEFAULT_LOG_CONFIG);
+Deno.test("log config: defaults match Kafka's, apart from the fsync for acks=all", () => {
+  assertEquals(configOf({}), { ...DEFAULT_LOG_CONFIG, syncsAcks: true });
 });
 
 Deno.test("log config: each field is set by its topic config", () => {

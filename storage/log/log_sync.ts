@@ -102,7 +102,8 @@ export class LogSync {
    */
   private run(work: () => Promise<void>): Promise<void> {
     const { parts, limit } = this;
-    const limited = limit === undefined ? work : () => limit.run(work);
+    // The logs of a topic share their config, so topics take turns however many partitions they have.
+    const limited = limit === undefined ? work : () => limit.run(work, parts.segments.config);
     const attempt = async (): Promise<void> => {
       try {
         await limited();
@@ -143,7 +144,31 @@ export class LogSync {
       await active.syncData();
       await this.syncDirectory();
       complete();
+      progress.fulfilledOffset = progress.endOffset;
     });
+  }
+
+  /**
+   * Like `syncAll`, for a sync of the whole file system that is about to start. Returns a function
+   * to call once that has succeeded, which returns the fsynced end offset. Returns null if the log
+   * needs its own fsync, because other writes must precede it.
+   */
+  beginShared(): (() => number) | null {
+    const { segments, extent, progress, isInUse } = this.parts;
+    const { active, config } = segments;
+    const isReady = isInUse && this.queue.isIdle && active.writtenSize === active.size &&
+      progress.recoveryPoint >= active.baseOffset;
+    // On XFS, a syncfs flushes the disk's cache only for writes that change a file's size.
+    if (!isReady || config.preallocate) return null;
+    progress.recordSyncRequest();
+    const complete = progress.begin(extent);
+    const markClean = active.beginSharedSync();
+    return () => {
+      markClean?.();
+      complete();
+      this.isTopicIdDurable = true;
+      return progress.fulfilledOffset = progress.endOffset;
+    };
   }
 
   /** Fsyncs the active segment unconditionally, after a truncation. */

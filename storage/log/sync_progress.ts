@@ -21,6 +21,13 @@ export class SyncProgress {
   private untouched: boolean;
   private forcedOffset = 0;
   private truncations = 0;
+  /** Records below this offset need an fsync before they are committed, but not for acks=1. */
+  requestedOffset = 0;
+  /**
+   * The requests are fulfilled up to this offset. Unlike `endOffset`, it also shows that the
+   * writes that the fsync was queued behind have completed, such as the rename of a future log.
+   */
+  fulfilledOffset = 0;
   /** Called when an fsync advances the recovery point. */
   onRecoveryPoint: (() => void) | null = null;
 
@@ -103,6 +110,8 @@ export class SyncProgress {
   recordTruncation({ endOffset, activeSegmentOffset }: SyncScope): void {
     this.truncations++;
     this.forcedOffset = Math.min(this.forcedOffset, endOffset);
+    this.requestedOffset = Math.min(this.requestedOffset, endOffset);
+    this.fulfilledOffset = Math.min(this.fulfilledOffset, endOffset);
     this.untouched = false;
     this.indexedOffset = Math.min(this.indexedOffset, activeSegmentOffset);
     this.dataOffset = Math.min(this.dataOffset, endOffset);

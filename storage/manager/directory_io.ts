@@ -12,6 +12,8 @@ import {
 } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { SharedSync, type SyncOwner } from "./shared_sync.ts";
 import { DirectoryWriteback } from "../writeback/directory_writeback.ts";
 
 /**
@@ -34,6 +36,8 @@ export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
   readonly directories: readonly LogDirectory[];
   /** `takhin.log.writeback.backlog.ms`. */
   readonly writebackBacklogMs: number;
+  readonly syncer: SyncOwner;
+  readonly logger: LogOutput;
   /** If absent, disk space is not tracked. */
   readonly disks?: Disks;
 }
@@ -42,15 +46,14 @@ export class DirectoryIo {
   private readonly checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
   private readonly limits = new Map<LogDirectory | undefined, Semaphore>();
   private readonly writebacks = new Map<LogDirectory | undefined, DirectoryWriteback>();
+  private readonly sharedSyncs = new Map<LogDirectory | undefined, SharedSync>();
+  private readonly syncsMax: number;
 
   constructor(private readonly options: DirectoryIoOptions) {
-    const syncsPerDirectory = Math.max(
-      1,
-      Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length),
-    );
+    this.syncsMax = Math.max(1, Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length));
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
-      this.limits.set(directory, new Semaphore(syncsPerDirectory, schedulerOf(options.clock)));
+      this.limits.set(directory, new Semaphore(this.syncsMax, schedulerOf(options.clock)));
       this.writebacks.set(directory, this.createWriteback(directory));
     }
   }
@@ -68,6 +71,27 @@ export class DirectoryIo {
 
   writebackOf(directory: LogDirectory): DirectoryWriteback {
     return this.writebacks.get(directory)!;
+  }
+
+  sharedSyncOf(directory: LogDirectory | undefined): SharedSync | undefined {
+    return this.sharedSyncs.get(directory);
+  }
+
+  /** Call it before the first append, because a handle reports only the errors that follow its opening. */
+  private openDisk(directory: LogDirectory): void {
+    const { syncsMax, options: { files, syncer, logger, clock } } = this;
+    const { path } = directory;
+    const disk = files.openDisk(path);
+    if (disk === null) return;
+    const options = { path, syncsMax, clock, logger };
+    this.sharedSyncs.set(directory, new SharedSync(disk, syncer, options));
+  }
+
+  /** Stops the directory's writeback, and releases its file descriptor. */
+  stop(directory: LogDirectory): void {
+    this.writebackOf(directory).stop();
+    this.sharedSyncOf(directory)?.close();
+    this.sharedSyncs.delete(directory);
   }
 
   /** See `SegmentEnvironment`. */
@@ -161,7 +185,10 @@ export class DirectoryIo {
   async start(): Promise<void> {
     await Promise.all([
       this.markInUse(),
-      this.forEachDirectory((directory) => this.checkpointsOf(directory).writeAll()),
+      this.forEachDirectory((directory) => {
+        this.openDisk(directory);
+        return this.checkpointsOf(directory).writeAll();
+      }),
     ]);
   }
 

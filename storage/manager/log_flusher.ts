@@ -1,13 +1,13 @@
 /**
  * Writes appended batches to their segment files at the end of each event loop iteration. Also
- * fsyncs logs that require it before acknowledging (`flush.messages`) or are due (`flush.ms`), and
- * notifies the waiters.
+ * fsyncs logs that require it before acknowledging (acks=all on one machine, `flush.messages`) or
+ * are due (`flush.ms`), and notifies the waiters.
  */
 import type { Clock } from "../../lib/async/clock.ts";
-import { ChurnMap } from "../../lib/collections/churn_map.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { PartitionLog } from "../log/log.ts";
+import type { LogSyncer } from "./log_syncer.ts";
 
 /** Delay before a failed write is retried. */
 const RETRY_MS = 100;
@@ -25,8 +25,6 @@ export class LogFlusher {
   private dirty = new Set<PartitionLog>();
   private afterFlush: (() => void)[] = [];
   private isScheduled = false;
-  /** Logs with an fsync in flight, and whether another one must follow. */
-  private readonly syncing = new ChurnMap<PartitionLog, { again: boolean }>();
   /** Logs whose write ran out of file descriptors or space and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
   private readonly postponedWarning: RateLimitedWarning;
@@ -41,7 +39,8 @@ export class LogFlusher {
   constructor(
     private readonly defer: (run: () => void) => void,
     private readonly clock: Clock,
-    private readonly logger: LogOutput,
+    logger: LogOutput,
+    private readonly syncer: Pick<LogSyncer, "sync">,
     private readonly onFlushed: (log: PartitionLog, endOffset: number) => void,
   ) {
     this.postponedWarning = new RateLimitedWarning(
@@ -94,8 +93,9 @@ export class LogFlusher {
         if (!log.isOffline) this.postpone(log, error);
         continue;
       }
-      if (log.mustSync) this.sync(log);
-      else this.onFlushed(log, log.logEndOffset);
+      const { mustSync } = log;
+      if (mustSync || log.isSyncRequested) this.syncer.sync(log);
+      if (!mustSync) this.onFlushed(log, log.logEndOffset);
     }
   }
 
@@ -148,31 +148,19 @@ export class LogFlusher {
     this.postponed.add(log);
   }
 
-  /** Fsyncs a log off the event loop. Appends that arrive in the meantime share the next fsync. */
-  private sync(log: PartitionLog): void {
-    const inFlight = this.syncing.get(log);
-    if (inFlight !== undefined) {
-      inFlight.again = true;
-      return;
-    }
-    const state = { again: false };
-    this.syncing.set(log, state);
-    log.sync().then(
-      (endOffset) => this.onFlushed(log, endOffset),
-      (error) => {
-        // An offline log has already reported its error, and fails every later call.
-        if (log.isOffline) return;
-        this.logger.error("failed to fsync log", { log: log.name, error: String(error) });
-      },
-    ).finally(() => {
-      this.syncing.delete(log);
-      if (state.again && !log.isOffline) this.sync(log);
-    });
+  /** Reports an fsync, and continues with the records that were appended during it. */
+  onSynced(log: PartitionLog, endOffset: number): void {
+    this.onFlushed(log, endOffset);
+    if (!log.isInUse) return;
+    const { mustSync } = log;
+    if (mustSync || log.isSyncRequested) this.syncer.sync(log);
+    // Appends that waited for this fsync may no longer need one.
+    if (!mustSync && endOffset < log.logEndOffset) this.markDirty(log);
   }
 
   /** Fsyncs the log if `flush.ms` has elapsed. */
   syncIfDue(log: PartitionLog): void {
-    if (log.isSyncDue && !log.isOffline) this.sync(log);
+    if (log.isSyncDue && !log.isOffline) this.syncer.sync(log);
   }
 
   /** Drops the pending writes of a log that was deleted or went offline. */

@@ -6,6 +6,7 @@ import { failWith, stallDisk } from "../testing/disk_hooks.ts";
 import { TestLog } from "../testing/test_log.ts";
 import { idle } from "../testing/two_directories.ts";
 import { LogFlusher } from "./log_flusher.ts";
+import { LogSyncer } from "./log_syncer.ts";
 
 /** Creates a flusher, and a log with one record whose page is not cached if `isCold` is set. */
 function createFlusher({ isCold, ...config }: Partial<LogConfig> & { isCold?: true } = {}) {
@@ -16,10 +17,16 @@ function createFlusher({ isCold, ...config }: Partial<LogConfig> & { isCold?: tr
   const deferred: (() => void)[] = [];
   const acked: number[] = [];
   const logger = new LogRecorder();
-  const flusher = new LogFlusher(
+  const syncer = new LogSyncer({
+    logger,
+    sharedSyncOf: () => undefined,
+    onSynced: (log, end) => flusher.onSynced(log, end),
+  });
+  const flusher: LogFlusher = new LogFlusher(
     (run) => deferred.push(run),
     clock,
     logger,
+    syncer,
     (_, end) => acked.push(end),
   );
   const append = (bytes = batchOfSize(100)) => {

@@ -22,6 +22,7 @@ import type { LogEnvironment, RepairService } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { leastUsedDirectory, type LogDirectory, partitionPath } from "./log_directory.ts";
 import { LogFlusher } from "./log_flusher.ts";
+import { LogSyncer } from "./log_syncer.ts";
 import { PartitionDirectories } from "./partition_directories.ts";
 import { LogOpener, type LogToRecover } from "./log_opener.ts";
 import { DiskLoads } from "../segment/disk_loads.ts";
@@ -65,6 +66,7 @@ export class LogManager {
   private readonly directoryOf = new Map<PartitionLog, LogDirectory>();
   private readonly environment: LogEnvironment;
   private readonly flusher: LogFlusher;
+  private readonly syncer: LogSyncer;
   private readonly work: LogMaintenance;
   private readonly cleaner: LogCleaner | null;
   private readonly opener: LogOpener;
@@ -91,10 +93,16 @@ export class LogManager {
     });
     const { within, handleError, takeOffline } = this.failures;
     this.environment = this.createEnvironment();
+    this.syncer = new LogSyncer({
+      logger: options.logger,
+      sharedSyncOf: (log) => this.io.sharedSyncOf(this.directoryOf.get(log)),
+      onSynced: (log, endOffset) => this.flusher.onSynced(log, endOffset),
+    });
     this.flusher = new LogFlusher(
       options.defer,
       clock,
       options.logger,
+      this.syncer,
       (log, endOffset) => this.flushed.emit(log, endOffset),
     );
     const scheduler = this.scheduler = schedulerOf(clock);
@@ -103,6 +111,7 @@ export class LogManager {
       ...options,
       files,
       scheduler,
+      syncer: this.syncer,
       onFailure: takeOffline,
       onRetry: handleError,
     });
@@ -126,17 +135,7 @@ export class LogManager {
       scheduleRemoval,
       onFailure: handleError,
     });
-    this.futures = new FutureLogs({
-      files: options.files,
-      random,
-      io,
-      open: (log) => this.opener.open(log),
-      directoryOf: (log) => this.directoryOf.get(log),
-      onCreate: (log) => this.cleaner?.cancel(log),
-      onReplaced: (old, oldPath, replacement) => this.install(old, oldPath, replacement),
-      deleteFuture: (future) => this.scheduleDeletion(future),
-      onDiskFailure: takeOffline,
-    });
+    this.futures = this.createFutures();
     this.work = new LogMaintenance(options, {
       clock,
       logger: options.logger,
@@ -148,6 +147,20 @@ export class LogManager {
       syncIfDue: (log) => this.flusher.syncIfDue(log),
     });
     this.cleaner = options.cleaner === null ? null : this.createCleaner(options.cleaner);
+  }
+
+  private createFutures(): FutureLogs {
+    return new FutureLogs({
+      files: this.options.files,
+      random: this.options.random,
+      io: this.io,
+      open: (log) => this.opener.open(log),
+      directoryOf: (log) => this.directoryOf.get(log),
+      onCreate: (log) => this.cleaner?.cancel(log),
+      onReplaced: (old, oldPath, replacement) => this.install(old, oldPath, replacement),
+      deleteFuture: (future) => this.scheduleDeletion(future),
+      onDiskFailure: this.failures.takeOffline,
+    });
   }
 
   private createEnvironment(): LogEnvironment {
@@ -251,6 +264,11 @@ export class LogManager {
   writeNow(log: PartitionLog): void {
     this.flusher.writeDirty();
     log.integrity?.saveEarly();
+  }
+
+  /** See `LogSyncer.syncInBackground`. */
+  syncInBackground(log: PartitionLog): void {
+    this.syncer.syncInBackground(log);
   }
 
   /** See `LogFlusher.isIdle`. */
@@ -466,7 +484,7 @@ export class LogManager {
     for (const log of logs) this.unregister(log);
     this.deleted.abandon(directory);
     this.opener.abandon(directory);
-    this.io.writebackOf(directory).stop();
+    this.io.stop(directory);
   }
 
   /** Logs an error for each directory that could not be opened. */
@@ -480,7 +498,7 @@ export class LogManager {
     this.work.stop();
     this.deleted.abandon();
     this.flusher.flush();
-    for (const directory of this.directories) this.io.writebackOf(directory).stop();
+    for (const directory of this.directories) this.io.stop(directory);
     const incomplete = new Set(this.unopened.values());
     const closing = new LogClosing(this.options.files, this.options.logger, this.scheduler);
     await Promise.all(this.options.directories.map(async (directory) => {
@@ -501,7 +519,7 @@ export class LogManager {
     this.flusher.abandon();
     for (const log of this.withFutures()) log.abandon();
     for (const directory of this.directories) {
-      this.io.writebackOf(directory).stop();
+      this.io.stop(directory);
       directory.release();
     }
   }

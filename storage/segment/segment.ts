@@ -369,6 +369,11 @@ export class Segment {
     return this.options.writeback?.sync(this, () => this.syncFiles()) ?? this.syncFiles();
   }
 
+  /** See `DirectoryWriteback.beginSync`. */
+  beginSharedSync(): (() => void) | undefined {
+    return this.options.writeback?.beginSync(this);
+  }
+
   private async syncFiles(): Promise<void> {
     if (this.closed || !this.options.files.exists(this.logPath)) return;
     const { openFiles } = this.options;

@@ -162,9 +162,17 @@ export class DirectoryWriteback {
       this.start();
       await promise;
     }
-    const { end } = range;
+    const markClean = this.beginSync(file);
     await sync();
-    this.dirty.markClean(range, end);
+    markClean?.();
+  }
+
+  /** Call it before an fsync that includes the file, and its result once that has succeeded. */
+  beginSync(file: WritebackFile): (() => void) | undefined {
+    const range = this.dirty.of(file);
+    if (range === undefined) return undefined;
+    const { end } = range;
+    return () => this.dirty.markClean(range, end);
   }
 
   /** Stops writing back and releases everything that waits. */

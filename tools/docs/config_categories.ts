@@ -51,7 +51,11 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Connections and requests", declarations: [NETWORK_CONFIGS, FETCH_CONFIGS] },
   { title: "Topic creation", declarations: [TOPIC_CREATION_CONFIGS] },
   { title: "Log directories", declarations: [LOG_DIR_CONFIGS] },
-  { title: "Segments, retention and flushing", declarations: [LOG_CONFIGS] },
+  {
+    title: "Segments, retention and flushing",
+    declarations: [LOG_CONFIGS],
+    pattern: /^takhin\.acks\./,
+  },
   { title: "Log compaction", declarations: [CLEANER_CONFIGS] },
   {
     title: "Tiered storage",

@@ -49,6 +49,7 @@ export function transactional(options: BatchOptions = {}, index = 0): Entry {
 
 export class ProduceNode extends LeaderNode {
   readonly counts = { topics: new TopicTrafficRegistry(new CounterStore()), unacknowledged: 0 };
+  readonly timeouts = this.clock;
   readonly batchPool = new BatchPool(new InProcessExecutor(), TEST_CIPHER, this.clock);
   diskPressure?: Pick<NonNullable<Services["diskPressure"]>, "admitProduced">;
   /** The coordinator's requests, and its next responses (default: NONE). */

@@ -1,29 +1,17 @@
-/** Finds partitions with all replicas on one machine, which a broker's incarnation ID identifies (ADR 77). */
-import type { BrokerImage, MetadataImage } from "../../../cluster/image/metadata_image.ts";
+/** Finds partitions with all replicas on one machine (ADR 77). */
+import { machineOf } from "../../../cluster/image/machines.ts";
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
-import type { Random } from "../../../lib/random.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
-import { randomUuid } from "../../../protocol/codec/uuid.ts";
 import type { Occurrence } from "../../../protocol/problems/problem.ts";
 
 const NAMED_PARTITIONS_MAX = 5;
 const PARTITIONS_PER_STEP = 256;
 
-/** In base64, 48 bits and then UUID version 8. Kafka and earlier releases use version 4, which is `Q` to `T`. */
-const MACHINE_PREFIX = /^.{8}g/;
-
 export type Colocated = { readonly count: number; readonly partitions: readonly string[] };
-
-/** Returns a random UUID that starts with 48 bits of the kernel's boot ID, if that is known. */
-export function newIncarnationId(random: Random, bootId?: string | null): string {
-  const hex = bootId?.replace("-", "").match(/^[0-9a-f]{12}/)?.[0];
-  const prefix = hex ? `${Uint8Array.fromHex(hex).toBase64({ alphabet: "base64url" })}g` : "";
-  return prefix + randomUuid(random).slice(prefix.length);
-}
 
 export function* findColocated({ brokers, topicsByName }: MetadataImage): Steps<Colocated> {
   const found = { count: 0, partitions: [] as string[] };
-  const machineOf = ({ incarnationId }: BrokerImage) => MACHINE_PREFIX.exec(incarnationId)?.[0];
   const known = [...brokers.values()].filter(machineOf);
   const machines = new Map(known.map((broker) => [broker.id, machineOf(broker)]));
   // A fenced broker does not prove a second machine, because it may have registered before a reboot.

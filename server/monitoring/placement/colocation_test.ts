@@ -1,8 +1,8 @@
+import { newIncarnationId } from "../../../cluster/image/machines.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { uuidText, uuidToBytes } from "../../../protocol/codec/uuid.ts";
-import { findColocated, newIncarnationId } from "./colocation.ts";
+import { findColocated } from "./colocation.ts";
 
 const BOOT_IDS: Record<string, string> = {
   a: "fbff0c1e-77a0-4c52-9d3e-5b1f6a8c2d40\n",
@@ -60,17 +60,4 @@ Deno.test("findColocated() scans incrementally, and only if brokers share one of
   const partitions = ["t-0", "t-2", "t-4", "t-6", "t-8"];
   assertEquals(scan("aab", assignments), { count: 500, partitions, steps: 4 });
   for (const machines of ["aaa", "abc"]) assertEquals(scan(machines, assignments).steps, 0);
-});
-
-Deno.test("newIncarnationId() returns unique UUIDs, of version 8 only with a valid boot ID", () => {
-  const bytes = new Uint8Array(16);
-  for (const bootId of [BOOT_IDS.a, null, "", "not a boot ID"]) {
-    const ids = new Set(Array.from({ length: 50 }, () => newIncarnationId(systemRandom, bootId)));
-    assertEquals(ids.size, 50);
-    for (const id of ids) {
-      uuidToBytes(id, bytes, 0);
-      assertEquals(uuidText(bytes), id);
-      assertEquals(bytes[6] >> 4, bootId === BOOT_IDS.a ? 8 : 4);
-    }
-  }
 });

@@ -1,8 +1,9 @@
-/** Planted bugs that revert the protections against missed purges (ADR 62) and power failures (ADR 63). */
+/** Planted bugs that revert the protections against missed purges (ADR 62) and power failures (ADRs 63 and 88). */
 import { LeftoverTransactions } from "../../../broker/transactions/leftover_transactions.ts";
 import { TransactionMonitor } from "../../../broker/transactions/transaction_monitor.ts";
 import { Partition } from "../../../cluster/replicas/partition.ts";
 import { TopicLogConfigs } from "../../../cluster/replicas/topic_log_configs.ts";
+import { Replication } from "../../../cluster/replication/replication.ts";
 import { MarkerSender } from "../../../coordinator/transaction/transaction_markers.ts";
 import { SyncProgress } from "../../../storage/log/sync_progress.ts";
 import { overrideGetter, overrideMethod } from "../core/overrides.ts";
@@ -10,6 +11,7 @@ import type { AgreementOptions } from "../workloads/agreement/history.ts";
 import type { PlantedBug } from "./planted_bug.ts";
 
 const UNCOMMITTED_SERVED = /serves the uncommitted/;
+const LOST_OR_SPLIT = /lacks the committed|instead of|nothing may hang/;
 
 const POWER_FAILURES: AgreementOptions = { nodes: 1, kinds: ["powerFailure"] };
 
@@ -38,8 +40,25 @@ export const AGREEMENT_BUGS: Readonly<
     plant: withoutPurgeNotices,
     symptom: UNCOMMITTED_SERVED,
   },
+  "a single node acknowledges before its fsync": {
+    options: { ...POWER_FAILURES, fsync: "oneMachine" },
+    plant: overrideMethod(Partition.prototype, (it) => it.commitDurably, () => () => {}),
+    symptom: LOST_OR_SPLIT,
+  },
+  "three nodes on one machine acknowledge before an fsync": {
+    options: { ...POWER_FAILURES, nodes: 3, fsync: "oneMachine" },
+    plant: overrideMethod(
+      Replication.prototype,
+      (it) => it.isOnOtherMachine,
+      () =>
+        function (brokerId) {
+          return brokerId !== this.nodeId;
+        },
+    ),
+    symptom: LOST_OR_SPLIT,
+  },
   "aborts are not fsynced": {
-    options: { ...POWER_FAILURES, fsync: "defaults" },
+    options: { ...POWER_FAILURES, fsync: "none" },
     plant: overrideMethod(SyncProgress.prototype, (it) => it.force, () => () => {}),
     symptom: UNCOMMITTED_SERVED,
   },
@@ -49,7 +68,7 @@ export const AGREEMENT_BUGS: Readonly<
       function (topic) {
         return { ...original.call(this, topic), syncsCommitMarkers: false };
       }),
-    symptom: /lacks the committed|instead of|nothing may hang/,
+    symptom: LOST_OR_SPLIT,
   },
   "a transaction of an earlier epoch stays open": {
     options: { ...POWER_FAILURES, fsync: "output" },

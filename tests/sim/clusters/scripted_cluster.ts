@@ -160,12 +160,12 @@ export class ScriptedCluster {
     return topic.errorCode === ErrorCode.NONE ? topic.partitions[0] : undefined;
   }
 
-  /** Writes one batch for each value with acks=all, once the first partition has a leader. */
-  async produce(topic: string, values: readonly string[]): Promise<void> {
+  /** Writes one batch for each value, once the first partition has a leader. */
+  async produce(topic: string, values: readonly string[], acks: 1 | -1 = -1): Promise<void> {
     await this.until(`${topic} has a leader`, () => this.leaderOf(topic) !== undefined);
     using client = await this.connect(this.leaderOf(topic)!);
     for (const value of values) {
-      const { errorCode } = await produceBatch(client, topic, batchOf([value]));
+      const { errorCode } = await produceBatch(client, topic, batchOf([value]), { acks });
       assertEquals(errorName(errorCode), "NONE");
     }
   }

@@ -127,6 +127,10 @@ export class Machine {
   roles: NonNullable<MachineOptions["roles"]>;
   /** Overrides for the next start. A null value removes the key. */
   config: Record<string, string | null>;
+  /** Nodes with the same number share a kernel, as far as the next process can tell. */
+  kernel: number;
+  /** How often the power has failed, after which the kernel has a new boot ID. */
+  private boots = 0;
   /** If true, the node may log errors, fail to start, or exit. Otherwise that fails the simulation. */
   mayExit = false;
   /** If true, the machine has left the cluster, and a fault that ends later does not restart it. */
@@ -159,6 +163,7 @@ export class Machine {
     options: MachineOptions = {},
   ) {
     this.address = options.address ?? id;
+    this.kernel = this.address;
     this.roles = options.roles ?? "broker,controller";
     this.config = { ...options.config };
     this.random = new SeededRandom(
@@ -231,6 +236,7 @@ export class Machine {
     sim.log(`node ${id} starts`);
     const started = startBroker({
       config: this.properties,
+      bootId: `${this.kernel}`.padStart(4, "0") + `${this.boots}`.padStart(8, "0"),
       files: disk,
       clock: process,
       random,
@@ -293,6 +299,7 @@ export class Machine {
     const { disk } = running;
     sim.log(`node ${this.id} crashes: ${kind}`);
     sim.count(kind);
+    if (kind === "power lost") this.boots++;
     this.release(running, kind === "killed" ? disk.copy() : disk.afterPowerLoss(random), null);
   }
 
@@ -309,6 +316,7 @@ export class Machine {
 
   /** Drops the writes that the last process did not fsync. The machine must be down. */
   dropUnsyncedWrites(): void {
+    this.boots++;
     this.disk = this.disk.afterPowerLoss(this.random);
   }
 

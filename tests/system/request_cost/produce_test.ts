@@ -22,14 +22,20 @@ function requestOf(client: WireClient, i: number): Uint8Array {
 }
 
 const BUDGETS = [
-  { count: 1, bytesMax: 21_500, promisesMax: 12 },
-  { count: 16, bytesMax: 15_000, promisesMax: 1 },
+  { count: 1, isFsynced: false, bytesMax: 21_500, promisesMax: 12 },
+  { count: 16, isFsynced: false, bytesMax: 15_000, promisesMax: 1 },
+  { count: 1, isFsynced: true, bytesMax: 31_000, promisesMax: 64 },
+  { count: 16, isFsynced: true, bytesMax: 17_500, promisesMax: 14 },
 ];
 
-for (const { count, bytesMax, promisesMax } of BUDGETS) {
-  Deno.test(`produce cost: a burst of ${count} takes one read, one send and few allocations`, async () => {
+for (const { count, isFsynced, bytesMax, promisesMax } of BUDGETS) {
+  const burst = `${isFsynced ? "an fsynced" : "a"} burst of ${count}`;
+  Deno.test(`produce cost: ${burst} takes one read, one send and few allocations`, async () => {
     const files = new CountingFiles();
-    await using node = await TestBroker.start({}, { files });
+    await using node = await TestBroker.start(
+      isFsynced ? {} : { "takhin.acks.fsync.enable": "false" },
+      { files },
+    );
     const client = await node.connect();
     await createTopic(client, "t", { partitions: PARTITIONS });
     let sent = 0;

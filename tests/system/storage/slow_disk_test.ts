@@ -163,7 +163,8 @@ Deno.test("slow disk: an I/O error in writeback takes only that directory offlin
   }));
 
 Deno.test("slow disk: the active controller keeps its role while its disk is saturated", () =>
-  ScriptedCluster.run(CONFIG, async (cluster) => {
+  // With an fsync for each record, the writeback that saturates the disk would have nothing to do.
+  ScriptedCluster.run({ ...CONFIG, "takhin.acks.fsync.enable": "false" }, async (cluster) => {
     const { sim } = cluster;
     const id = await cluster.activeController();
     const { disk } = cluster.node(id);

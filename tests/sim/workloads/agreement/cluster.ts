@@ -16,6 +16,7 @@ import { InvariantViolationError, type Simulation } from "../../core/simulation.
 import {
   DELETE_RETENTION_MS,
   EVENTS,
+  fsyncsAll,
   isFsynced,
   TABLE,
   TOPICS,
@@ -56,14 +57,19 @@ export class AgreementCluster {
   constructor(readonly sim: Simulation, readonly variant: Variant) {
     const network = this.network = new Network(sim);
     const ids = this.ids = NODE_IDS.slice(0, variant.nodes);
+    const isOneMachine = variant.fsync === "oneMachine";
     const config = {
       ...CONFIG,
       "min.insync.replicas": `${Math.min(MIN_ISR, ids.length)}`,
       "log.flush.interval.messages": variant.fsync === "brokerWide" ? "1" : null,
+      "takhin.acks.fsync.enable": ids.length === 1 && !isOneMachine ? "false" : null,
       "replica.high.watermark.checkpoint.interval.ms": sim.pick(["500", null]),
     };
     this.machines = ids.map((id) => new Machine(sim, network, id, ids, undefined, { config }));
-    for (const machine of this.machines) forbidFalseAlarms(sim, machine);
+    for (const machine of this.machines) {
+      if (isOneMachine) machine.kernel = 1;
+      forbidFalseAlarms(sim, machine);
+    }
     this.admin = this.createClient();
   }
 
@@ -95,7 +101,7 @@ export class AgreementCluster {
       const configs = {
         "cleanup.policy": name === EVENTS ? "delete" : "compact",
         "segment.ms": `${rollsOften ? SHORT_SEGMENT_MS : LONG_SEGMENT_MS}`,
-        ...variant.fsync !== "brokerWide" && isFsynced(variant, name) && { "flush.messages": "1" },
+        ...!fsyncsAll(variant) && isFsynced(variant, name) && { "flush.messages": "1" },
       };
       await new AdminClient(this.admin, this.ids).createTopic({
         name,

@@ -2,7 +2,7 @@
 import { TRANSACTION_STATE_TOPIC } from "../../../../config/internal_topics.ts";
 import type { TransactionVersion } from "../../clients/transactional_producer.ts";
 import type { Simulation } from "../../core/simulation.ts";
-import { isFsynced, type Variant } from "./variant.ts";
+import { fsyncsAll, isFsynced, type Variant } from "./variant.ts";
 
 const COMMIT_REPORT =
   /^committed a transaction that was (?:hanging|open during an unclean shutdown): (.*)/;
@@ -95,7 +95,7 @@ export class Model {
 
   /** Whether a partition and the coordinator may have lost different parts of a transaction. */
   get mayHang(): boolean {
-    return this.variant.fsync !== "brokerWide" &&
+    return !fsyncsAll(this.variant) &&
       this.losses.some(({ kind }) => kind === "powerFailure");
   }
 

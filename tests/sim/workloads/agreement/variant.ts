@@ -16,12 +16,17 @@ export const TOPICS: readonly string[] = [...WRITTEN_TOPICS, TRANSACTION_STATE_T
 export const DELETE_RETENTION_MS = 300;
 export const TRANSACTION_TIMEOUT_MS = 2500;
 
-/** The topics that each setting fsyncs before an acknowledgment. */
+/**
+ * The topics that each setting fsyncs before an acknowledgment. `oneMachine` is the default
+ * configuration on a single machine. With the others, three nodes have a machine each, and a single
+ * node has `takhin.acks.fsync.enable=false`.
+ */
 const FSYNCED_TOPICS = {
-  defaults: [],
+  none: [],
   brokerWide: TOPICS,
   transactionState: [TRANSACTION_STATE_TOPIC],
   output: OUTPUT_TOPICS,
+  oneMachine: TOPICS,
 } satisfies Record<string, readonly string[]>;
 
 export interface Variant {
@@ -34,4 +39,8 @@ export const VARIANTS: readonly Variant[] = (Object.keys(FSYNCED_TOPICS) as Vari
 
 export function isFsynced({ fsync }: Variant, topic: string): boolean {
   return FSYNCED_TOPICS[fsync].some((each) => each === topic);
+}
+
+export function fsyncsAll(variant: Variant): boolean {
+  return TOPICS.every((topic) => isFsynced(variant, topic));
 }
