@@ -344,6 +344,7 @@ export class Broker {
       logger: areas.of("network"),
       rates: this.quotas.connections,
       mayPipeline: ({ sensors }) => !this.quotas.managers.areEnabled || sensors?.request === null,
+      unacknowledged: () => this.monitoring.counts.unacknowledged,
       noResponseTimes: this.monitoring.counts.requests.produce,
       descriptors,
       process: this.nodeDisks.withStalenessCheck(process),

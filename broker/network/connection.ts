@@ -27,6 +27,16 @@ import type { Eventual } from "../../lib/async/maybe_promise.ts";
 /** The maximum number of pipelined requests per connection. */
 const PIPELINED_REQUESTS_MAX = 64;
 
+/**
+ * The limit for small Produce requests. librdkafka sends one per partition, so it needs thousands
+ * in flight to share an fsync among as many partitions.
+ */
+const SMALL_PRODUCES_MAX = 4096;
+const SMALL_PRODUCE_BYTES_MAX = 16 * 1024;
+
+/** While this many Produce requests wait on the whole node, small ones have the usual limit. */
+const UNACKNOWLEDGED_MAX = 16_384;
+
 const NO_API = -1;
 
 /** How long a half-closed connection stays open for its remaining responses. */
@@ -47,6 +57,8 @@ export interface ConnectionOptions extends ResponseWriterOptions {
   readonly inputPool: RequestBuffers;
   /** Whether Produce requests may be pipelined. They may not if only a response shows that the client must be muted. */
   readonly mayPipeline: (client: Client) => boolean;
+  /** Returns how many Produce requests of all connections wait for their acknowledgment. */
+  readonly unacknowledged?: () => number;
   /** Called when the client has closed its side. Null if the connection may be cleaned up now. */
   readonly paceClosing?: () => Promise<void> | null;
   readonly logger: LogOutput;
@@ -222,12 +234,20 @@ export class Connection implements ResponseWriterOwner {
   private mayProceed(): boolean {
     if (this.writer.isIdle) return true;
     const key = this.pendingApiKey;
-    if (key !== this.apiKey() || this.writer.pendingCount >= PIPELINED_REQUESTS_MAX) return false;
+    if (key !== this.apiKey() || this.writer.pendingCount >= this.pipelinedMax) return false;
     // Pipelined Produce requests are still appended in order.
     if (key === Produce.key) return this.options.mayPipeline(this.client);
     // A share state request covers one group, so a broker sends many, but never two for the same
     // share-partition. One at a time, all groups together would get one write per replication round.
     return key >= InitializeShareGroupState.key && key <= ReadShareGroupStateSummary.key;
+  }
+
+  private get pipelinedMax(): number {
+    const { frameStart, frameEnd } = this.frames;
+    const isSmallProduce = this.pendingApiKey === Produce.key &&
+      frameEnd - frameStart <= SMALL_PRODUCE_BYTES_MAX;
+    const hasMemory = (this.options.unacknowledged?.() ?? 0) < UNACKNOWLEDGED_MAX;
+    return isSmallProduce && hasMemory ? SMALL_PRODUCES_MAX : PIPELINED_REQUESTS_MAX;
   }
 
   private apiKey(): number {

@@ -1,3 +1,4 @@
+import { settle } from "../../storage/testing/settle.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import {
@@ -132,16 +133,24 @@ Deno.test("connection: a client is not slow while the broker holds its request",
   await ended;
 });
 
-Deno.test("connection: at most 64 Produce requests wait for acknowledgment", async () => {
-  const { wire, dispatched, connection, ended } = connect();
-  wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));
-  await flushMicrotasks();
-  assertEquals(dispatched.length, 64);
-  dispatched[0].respond();
-  await flushMicrotasks();
-  assertEquals(dispatched.length, 65);
-  connection.close();
-  await ended;
+Deno.test("connection: the Produce requests that wait for acknowledgment are limited", async () => {
+  const cases = [
+    { why: "large requests", size: 16 * 1024 + 1, unacknowledged: 0, limit: 64 },
+    { why: "small requests", size: 8, unacknowledged: 16_383, limit: 4096 },
+    { why: "small requests on a busy node", size: 8, unacknowledged: 16_384, limit: 64 },
+  ];
+  for (const { why, size, unacknowledged, limit } of cases) {
+    const { wire, dispatched, connection, ended } = connect(undefined, { unacknowledged });
+    wire.deliver(...Array.from({ length: limit + 2 }, (_, id) => request(PRODUCE, id, size)));
+    await settle(() => dispatched.length >= limit);
+    await flushMicrotasks();
+    assertEquals(dispatched.length, limit, why);
+    dispatched[0].respond();
+    await flushMicrotasks();
+    assertEquals(dispatched.length, limit + 1, why);
+    connection.close();
+    await ended;
+  }
 });
 
 Deno.test("connection: stops reading from a client that does not read its responses", async () => {

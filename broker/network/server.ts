@@ -89,6 +89,8 @@ export interface ServerOptions {
   readonly rates: ConnectionRates;
   /** Whether Produce requests may be pipelined. */
   readonly mayPipeline: (client: Client) => boolean;
+  /** See `ConnectionOptions`. */
+  readonly unacknowledged?: () => number;
   /** Records the total time of requests that have no response. */
   readonly noResponseTimes?: RequestTimes;
   /** The number of file descriptors available for connections. */
@@ -390,6 +392,7 @@ export class Server {
       inputPool: this.inputPool,
       outputPool: this.outputPool,
       mayPipeline,
+      unacknowledged: this.options.unacknowledged,
       paceClosing: this.paceClosing,
       noResponseTimes,
       clock,

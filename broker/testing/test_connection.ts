@@ -14,10 +14,10 @@ export const PRODUCE = 0;
 export const OTHER = 3;
 
 /** Builds a request with only an API key, a version and a correlation ID. */
-export function request(key: number, correlationId: number): Uint8Array {
-  const bytes = new Uint8Array(12);
+export function request(key: number, correlationId: number, size = 8): Uint8Array {
+  const bytes = new Uint8Array(4 + size);
   const view = new DataView(bytes.buffer);
-  view.setInt32(0, 8);
+  view.setInt32(0, size);
   view.setInt16(4, key);
   view.setInt32(8, correlationId);
   return bytes;
@@ -58,7 +58,8 @@ interface DispatchedRequest {
  */
 export function connect(
   process?: (id: number, client: Client) => Outcome | Promise<Outcome> | undefined,
-  { mayPipeline = true, noResponseTimes }: {
+  { mayPipeline = true, unacknowledged = 0, noResponseTimes }: {
+    unacknowledged?: number;
     mayPipeline?: boolean;
     noResponseTimes?: RequestTimes;
   } = {},
@@ -86,6 +87,7 @@ export function connect(
     inputPool,
     outputPool,
     mayPipeline: () => mayPipeline,
+    unacknowledged: () => unacknowledged,
     noResponseTimes,
     clock,
     logger,
