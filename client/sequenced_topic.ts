@@ -75,7 +75,7 @@ export interface SequencedTopicOptions {
   readonly logger: LogOutput;
   readonly reader: SequencedReader;
   /** For creating the topic on the first write. */
-  readonly replicationFactor: number;
+  readonly replicationFactor: () => number;
 }
 
 export interface SequencedTopicSpec {
@@ -295,7 +295,7 @@ export class SequencedTopic {
         topics: [{
           name: this.spec.name,
           numPartitions: 1,
-          replicationFactor,
+          replicationFactor: replicationFactor(),
           configs: Object.entries(this.spec.configs).map(([name, value]) => ({ name, value })),
         }],
         timeoutMs: CREATE_MS_MAX,

@@ -3,6 +3,7 @@
  * cluster-wide defaults, static configs, and built-in defaults.
  */
 import { API_KEY_CONFIG, apiKeyNameOf } from "./api_keys.ts";
+import { REPLICATED_BROKERS_MIN } from "./cluster_defaults.ts";
 import {
   BROKER_CONFIGS,
   type BrokerBooleanName,
@@ -12,6 +13,7 @@ import {
   type BrokerTextName,
   CLUSTER_DEFAULTS,
   DEFAULTS,
+  QUORUM_DEFAULTS,
 } from "./broker/mod.ts";
 import { type ConfigKey, declaredKey, password, safeToIgnore, UNUSED } from "./define.ts";
 import { isMirrorKey } from "./mirror/keys.ts";
@@ -52,7 +54,7 @@ const SYNONYMS: readonly (readonly BrokerConfigName[])[] = [
 const FLUSH_INTERVAL: BrokerConfigName = "log.flush.interval.ms";
 const FLUSH_SCHEDULER: BrokerConfigName = "log.flush.scheduler.interval.ms";
 
-/** If one of these lists several nodes, the cluster defaults apply. */
+/** The keys that list the controllers. */
 const QUORUM_KEYS: readonly BrokerConfigName[] = [
   "controller.quorum.voters",
   "controller.quorum.bootstrap.servers",
@@ -118,20 +120,49 @@ export class BrokerConfig {
   private readonly numbers = new Map<string, number>();
   private readonly texts = new Map<string, string | null>();
 
-  private readonly defaults: ConfigValues;
+  private readonly controllerCount: number;
+  /** Whether the defaults for three or more brokers apply. */
+  private hasReplicatedDefaults: boolean;
 
   /** Takes the static configs verbatim. They must have passed `checkBrokerConfigs`. */
   constructor(readonly staticConfigs: ConfigValues) {
-    const isMultiNode = QUORUM_KEYS.some((name) =>
-      listOf(staticConfigs.get(name) ?? "").length > 1
+    this.controllerCount = Math.max(
+      ...QUORUM_KEYS.map((name) => listOf(staticConfigs.get(name) ?? "").length),
     );
-    this.defaults = isMultiNode ? CLUSTER_DEFAULTS : DEFAULTS;
+    this.hasReplicatedDefaults = this.impliesReplication;
+  }
+
+  /** Whether the static configs describe three or more nodes that are brokers as well. */
+  get impliesReplication(): boolean {
+    const roles = this.staticConfigs.get("process.roles") ?? DEFAULTS.get("process.roles")!;
+    const isCombined = ["broker", "controller"].every((role) => listOf(roles).includes(role));
+    return isCombined && this.controllerCount >= REPLICATED_BROKERS_MIN;
+  }
+
+  private get defaults(): ConfigValues {
+    if (this.hasReplicatedDefaults) return CLUSTER_DEFAULTS;
+    return this.controllerCount > 1 ? QUORUM_DEFAULTS : DEFAULTS;
+  }
+
+  get isReplicated(): boolean {
+    return this.hasReplicatedDefaults;
+  }
+
+  /** Selects the defaults for three or more brokers, or for fewer. */
+  setReplicated(isReplicated: boolean): void {
+    if (isReplicated === this.hasReplicatedDefaults) return;
+    this.hasReplicatedDefaults = isReplicated;
+    this.onChanged();
   }
 
   /** Replaces the dynamic configs, which must be valid, and notifies the listeners. */
   setDynamic(dynamicDefault: ConfigValues, dynamicBroker: ConfigValues): void {
     this.dynamicDefault = dynamicDefault;
     this.dynamicBroker = dynamicBroker;
+    this.onChanged();
+  }
+
+  private onChanged(): void {
     this.numbers.clear();
     this.texts.clear();
     for (const listener of this.listeners) listener();

@@ -67,7 +67,12 @@ import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
 import { type NodeServices, nodeServices } from "./node_services.ts";
 import { ServiceRunner } from "./service_process/service_runner.ts";
 import { NodeServiceHost } from "./service_host.ts";
-import { affectsNode, applyStoredConfigs, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
+import {
+  affectsNode,
+  applyClusterSize,
+  applyStoredConfigs,
+  warnIfMinIsrOverridden,
+} from "./dynamic_configs.ts";
 import type { Environment } from "./environment.ts";
 
 export type { BrokerListener };
@@ -373,6 +378,7 @@ export class Broker {
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(startup);
     requireSupportedLevels(loader.image);
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
+    applyClusterSize(this.config, loader.image);
     this.applyConfigs(loader.image);
     this.security.tls?.startVerifying();
     warnIfMinIsrOverridden(this.config, this.environment.logger);
@@ -382,6 +388,7 @@ export class Broker {
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     loader.onImage((image, changes) => {
       this.quotas.applyImage(image);
+      applyClusterSize(this.config, image);
       if (affectsNode(changes.configs, this.nodeId)) this.applyConfigs(image);
       this.control.internalTopics.check();
       if (changes.brokers) this.peers.onImage(image);

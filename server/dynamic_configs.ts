@@ -7,6 +7,7 @@ import {
   configsOf,
   type MetadataImage,
 } from "../cluster/image/metadata_image.ts";
+import { REPLICATED_BROKERS_MIN } from "../config/cluster_defaults.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { applicableValues } from "../broker/configs/broker_changes.ts";
@@ -31,6 +32,16 @@ export function applyStoredConfigs(
     new Map([...restoredSettings(image, config), ...applicableValues(stored(ALL_NODES), false)]),
     applicableValues(stored(String(nodeId)), true),
   );
+}
+
+/**
+ * Selects the replication defaults for the number of brokers. In a new cluster, the brokers that the
+ * configuration implies count too, so that an early topic waits for them instead of getting one
+ * replica. Later, they may have been decommissioned.
+ */
+export function applyClusterSize(config: BrokerConfig, image: MetadataImage): void {
+  const isForming = config.impliesReplication && image.topicsByName.size === 0;
+  config.setReplicated(isForming || image.brokers.size >= REPLICATED_BROKERS_MIN);
 }
 
 /**

@@ -35,7 +35,7 @@ export async function withRegistry<T>(
     clock: systemClock,
     scheduler: schedulerOf(systemClock),
     logger: log,
-    replicationFactor: BROKER_DEFAULT,
+    replicationFactor: () => BROKER_DEFAULT,
   });
   try {
     return await run(registry);

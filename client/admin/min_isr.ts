@@ -1,4 +1,5 @@
 /** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
+import { minIsrFor } from "../../config/cluster_defaults.ts";
 import { SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
@@ -12,6 +13,7 @@ import {
 import { requireAll, viaBroker } from "./requests.ts";
 
 const MIN_ISR = "min.insync.replicas";
+const FACTOR = "default.replication.factor";
 
 /** Internal topics that are created with a topic-level minimum, and the broker config it is copied from. */
 const PINNED_TOPICS: ReadonlyMap<string, string> = new Map([
@@ -45,22 +47,24 @@ async function liveBrokers(cluster: ClusterClient): Promise<Node[]> {
 
 interface BrokerMinIsr {
   readonly effective: number;
-  /** The value in the broker's configuration file, or 1. */
-  readonly configured: number;
+  /** The value in the broker's configuration file, or null if it has none. */
+  readonly configured: number | null;
+  readonly replicationFactor: number;
   /** The minimum that this broker would give each of `PINNED_TOPICS` if it created the topic now. */
   readonly pinned: ReadonlyMap<string, number>;
 }
 
 async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMinIsr> {
   const configs = await readConfigs(viaBroker(cluster, node), brokerResource(node.id), {
-    keys: [MIN_ISR, ...PINNED_TOPICS.values()],
+    keys: [MIN_ISR, FACTOR, ...PINNED_TOPICS.values()],
     includeSynonyms: true,
   });
   const find = (key: string) => configs.find(({ name }) => name === key);
   const inFile = find(MIN_ISR)?.synonyms.find(({ source }) => source === "static");
   return {
     effective: Number(find(MIN_ISR)?.value ?? 1),
-    configured: Number(inFile?.value ?? 1),
+    configured: inFile === undefined ? null : Number(inFile.value),
+    replicationFactor: Number(find(FACTOR)?.value ?? 1),
     pinned: new Map(
       Array.from(PINNED_TOPICS, ([topic, key]) => [topic, Number(find(key)?.value ?? 1)]),
     ),
@@ -70,8 +74,13 @@ async function readBroker(cluster: ClusterClient, node: Node): Promise<BrokerMin
 /**
  * The changes that raise the stored minimums to those a new cluster would get from the brokers' configuration
  * files. A cluster that started as a single node has stored 1. Nothing is ever lowered.
+ *
+ * @param replicasMin The fewest replicas that a topic has, which the default must leave room for.
  */
-export async function planConfiguredMinIsr(cluster: ClusterClient): Promise<MinIsrChange[]> {
+export async function planConfiguredMinIsr(
+  cluster: ClusterClient,
+  replicasMin: number,
+): Promise<MinIsrChange[]> {
   const nodes = await liveBrokers(cluster);
   const brokers = await Promise.all(nodes.map((node) => readBroker(cluster, node)));
   const highest = (valueOf: (broker: BrokerMinIsr) => number) =>
@@ -81,7 +90,9 @@ export async function planConfiguredMinIsr(cluster: ClusterClient): Promise<MinI
     {
       topic: null,
       from: highest((each) => each.effective),
-      to: highest((each) => each.configured),
+      to: highest(({ configured, replicationFactor }) =>
+        configured ?? minIsrFor(Math.min(replicationFactor, replicasMin))
+      ),
     },
     ...Array.from(pinned, ([topic, from]) => {
       return { topic, from, to: highest((each) => each.pinned.get(topic)!) };

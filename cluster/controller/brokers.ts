@@ -28,6 +28,7 @@ import {
   type PartitionImage,
 } from "../image/metadata_image.ts";
 import { CORDONED_LOG_DIRS } from "./configs.ts";
+import { grownMinIsrRecords } from "./default_min_isr.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";
@@ -92,6 +93,7 @@ export function* registerBroker(
     inControlledShutdown: isNew ? false : existing!.inControlledShutdown,
     logDirs: areDirectoriesAssigned(image) ? request.logDirs : [],
   }));
+  if (existing === undefined) records.push(...grownMinIsrRecords(context));
   return { records, response: { brokerEpoch: epoch } };
 }
 

@@ -32,6 +32,7 @@ import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
 import { migrationOf } from "../mixed/migration.ts";
 import type { MayLead } from "../partition_change.ts";
 import { activationRecords } from "./bootstrap.ts";
+import { initialMinIsr } from "./default_min_isr.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
 import {
   type ControllerContext,
@@ -177,7 +178,7 @@ export class Controller implements RaftListener {
       records.push(metadataRecord("AbortTransactionRecord", 0, { reason }));
     }
     if (this.committed.image.features.size === 0) {
-      records.push(...activationRecords(bootstrap, config.number("min.insync.replicas")));
+      records.push(...activationRecords(bootstrap, initialMinIsr(config)));
     }
     records.push(
       ...firstIncarnationRecords(this.context),

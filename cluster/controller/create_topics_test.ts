@@ -261,7 +261,9 @@ Deno.test("CreateTopics: the last value of a duplicate config wins", () => {
 });
 
 Deno.test("CreateTopics: the response lists every effective config, sorted by name", () => {
-  const cluster = new TestController({ config: { "log.retention.hours": "2" } });
+  const cluster = new TestController({
+    config: { "log.retention.hours": "2", "min.insync.replicas": null },
+  });
   const configs = [{ name: "segment.bytes", value: "1048576" }];
   const shown = create(cluster, [topicOf("t", { configs })])[0].configs!;
   const names = shown.map(({ name }) => name!);

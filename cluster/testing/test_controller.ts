@@ -70,8 +70,8 @@ export interface TestControllerOptions {
   readonly brokers?: readonly number[];
   readonly metadataVersion?: number;
   readonly elr?: boolean;
-  /** The controller's static configuration. */
-  readonly config?: Readonly<Record<string, string>>;
+  /** The controller's static configuration. Unless it is null, `min.insync.replicas` is 1. */
+  readonly config?: Readonly<Record<string, string | null>>;
 }
 
 export class TestController {
@@ -87,7 +87,9 @@ export class TestController {
   constructor(
     { brokers = [1], metadataVersion = 33, elr = true, config = {} }: TestControllerOptions = {},
   ) {
-    this.config = new BrokerConfig(checkBrokerConfigs(Object.entries(config)));
+    const entries = Object.entries<string | null>({ "min.insync.replicas": "1", ...config })
+      .filter((entry): entry is [string, string] => entry[1] !== null);
+    this.config = new BrokerConfig(checkBrokerConfigs(entries));
     this.apply(
       bootstrapRecords().map((record) => {
         if (record.type !== "FeatureLevelRecord") return record;

@@ -1,4 +1,5 @@
 /** The declarations of all broker configs. */
+import { REPLICATED_INTERNAL_TOPICS, REPLICATED_TOPICS } from "../cluster_defaults.ts";
 import type { ConfigKey, ConfigKeys, KeysOfType, NumberType, TextType } from "../define.ts";
 import { AUTHORIZER_CONFIGS } from "./authorizer.ts";
 import { CLEANER_CONFIGS } from "./cleaner.ts";
@@ -17,7 +18,7 @@ import { METADATA_CONFIGS } from "./metadata.ts";
 import { MIRROR_CONFIGS } from "./mirror.ts";
 import { NETWORK_CONFIGS } from "./network.ts";
 import { NODE_CONFIGS } from "./node.ts";
-import { ONE_NODE_DEFAULTS, SINGLE_NODE_ONLY } from "./one_node_defaults.ts";
+import { ONE_NODE_DEFAULTS } from "./one_node_defaults.ts";
 import { QUORUM_CONFIGS } from "./quorum.ts";
 import { QUOTA_CONFIGS } from "./quota.ts";
 import { REMOTE_STORAGE_CONFIGS } from "./remote_storage.ts";
@@ -85,13 +86,15 @@ export const BROKER_CONFIGS: Readonly<Record<keyof typeof ALL_CONFIGS, ConfigKey
   ONE_NODE_DEFAULTS,
 );
 
-/** The defaults for a single node. `CLUSTER_DEFAULTS` are those for a multi-node cluster. */
+/** The defaults for a single node, for several voters, and for three or more brokers. */
 export const DEFAULTS = defaultValues(BROKER_CONFIGS);
-export const CLUSTER_DEFAULTS = new Map([
+export const QUORUM_DEFAULTS: ReadonlyMap<string, string> = new Map([
   ...DEFAULTS,
-  ...defaultValues(
-    Object.fromEntries(SINGLE_NODE_ONLY.map((name) => [name, KAFKA_BROKER_CONFIGS[name]])),
-  ),
+  ...Object.entries(REPLICATED_INTERNAL_TOPICS),
+]);
+export const CLUSTER_DEFAULTS: ReadonlyMap<string, string> = new Map([
+  ...DEFAULTS,
+  ...Object.entries(REPLICATED_TOPICS),
 ]);
 
 export type BrokerConfigName = keyof typeof BROKER_CONFIGS;

@@ -20,15 +20,3 @@ export const ONE_NODE_DEFAULTS = {
   "share.coordinator.state.topic.min.isr": "1",
   "group.initial.rebalance.delay.ms": "0",
 } as const satisfies { readonly [Name in BrokerConfigName]?: string };
-
-/**
- * The defaults that apply only to a single node. A multi-node cluster uses Kafka's, which assume
- * three replicas.
- */
-export const SINGLE_NODE_ONLY = [
-  "offsets.topic.replication.factor",
-  "transaction.state.log.replication.factor",
-  "transaction.state.log.min.isr",
-  "share.coordinator.state.topic.replication.factor",
-  "share.coordinator.state.topic.min.isr",
-] as const satisfies readonly (keyof typeof ONE_NODE_DEFAULTS)[];

@@ -4,8 +4,9 @@ import { boolean, type ConfigKeys, int, long, safeToIgnore, string, UNUSED } fro
 export const REPLICATION_CONFIGS = {
   "min.insync.replicas": int(1, {
     doc: "Minimum number of in-sync replicas, including the leader, for a produce with acks=all. " +
-      "A new cluster stores it as a cluster-wide default, which then overrides this value; change that " +
-      "with `takhin cluster set-min-isr`.",
+      "It defaults to 2 in a new cluster whose topics get three replicas. A new cluster stores it " +
+      "as a cluster-wide default, which then overrides this value; change that with " +
+      "`takhin cluster set-min-isr`.",
     min: 1,
     update: "cluster-wide",
   }),

@@ -22,7 +22,7 @@ export const TOPIC_CREATION_CONFIGS = {
     min: 1,
   }),
   "default.replication.factor": int(1, {
-    doc: "Default replication factor for a new topic.",
+    doc: "Default replication factor for a new topic. The default is 3 from three brokers on.",
   }),
   "create.topic.policy.class.name": className(null, {
     doc: "Java class that implements Kafka's CreateTopicPolicy.",

@@ -71,7 +71,7 @@ export class Supervisor implements TaskRuntime {
     const { host, logger, services: { clock, scheduler, config } } = node;
     const connect = () => host.internalClient(RUNTIME_CLIENT_ID);
     const cluster = this.cluster = connect();
-    const replicationFactor = config.number("offsets.topic.replication.factor");
+    const replicationFactor = () => config.number("offsets.topic.replication.factor");
     this.configs = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor });
     this.statuses = new StatusTopic(node, cluster);
     this.workers = new WorkerPool(node);

@@ -3,6 +3,7 @@
  * nodes are brokers. The first few are also controllers, and form the static voter set of the
  * metadata quorum.
  */
+import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../config/cluster_defaults.ts";
 import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_paths.ts";
@@ -101,8 +102,8 @@ export function nodeDirectory(directory: string, id: number): string {
  * Returns defaults with which topics survive the loss of a node, if the cluster is large enough.
  */
 function clusterDefaults(count: number): Configs {
-  const replicas = String(Math.min(count, 3));
-  const minIsr = count < 3 ? "1" : "2";
+  const replicas = String(Math.min(count, REPLICATED_BROKERS_MIN));
+  const minIsr = String(minIsrFor(count));
   return {
     "default.replication.factor": replicas,
     "min.insync.replicas": minIsr,

@@ -61,7 +61,12 @@ export type StateChange =
     readonly maskSources?: string;
   }
   | { readonly kind: "acl"; readonly id: string; readonly acl: Acl | null }
-  | { readonly kind: "config"; readonly defaults: ConfigValues; readonly perBroker: ConfigValues };
+  | {
+    readonly kind: "config";
+    readonly defaults: ConfigValues;
+    readonly perBroker: ConfigValues;
+    readonly isReplicated: boolean;
+  };
 
 export type HeaderList = [name: string, value: string][];
 

@@ -150,7 +150,7 @@ Deno.test("schema validation: a schema that another node has just registered is 
     clock,
     scheduler,
     logger,
-    replicationFactor: 1,
+    replicationFactor: () => 1,
     connect: () => broker.serviceHost.internalClient("elsewhere"),
   });
   for (let i = 0; i < 20; i++) {

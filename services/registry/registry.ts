@@ -269,7 +269,7 @@ export function sharedRegistry(serviceHost: ServiceHost): Registry {
       scheduler,
       logger,
       stateBytesMax: () => config.number(REGISTRY_LIMIT_KEY),
-      replicationFactor: config.number("offsets.topic.replication.factor"),
+      replicationFactor: () => config.number("offsets.topic.replication.factor"),
     });
     registries.set(serviceHost, registry);
     serviceHost.share(registry);

@@ -23,6 +23,7 @@ import {
   durationMsMin,
   type Goal,
   type Plan,
+  type ReplicationFactors,
 } from "../../../client/admin/reassignment/plan.ts";
 import { ProgressMeter } from "../../../client/admin/reassignment/progress.ts";
 import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
@@ -142,9 +143,16 @@ export async function executePlan(
 }
 
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
-async function raiseMinIsr(cluster: ClusterClient, isDryRun: boolean): Promise<MinIsrChange[]> {
+async function raiseMinIsr(
+  cluster: ClusterClient,
+  factors: ReplicationFactors,
+  isDryRun: boolean,
+): Promise<MinIsrChange[]> {
+  const replicasMin = typeof factors === "number"
+    ? factors
+    : factors.values().reduce((lowest, each) => Math.min(lowest, each), Infinity);
   try {
-    const changes = await cluster.withRetries(() => planConfiguredMinIsr(cluster));
+    const changes = await cluster.withRetries(() => planConfiguredMinIsr(cluster, replicasMin));
     if (!isDryRun) await cluster.withRetries(() => applyMinIsr(cluster, changes));
     return changes;
   } catch (error) {
@@ -182,9 +190,9 @@ function reassign(args: Arguments, goal: Goal): Promise<number> {
     const { elected, incomplete } = dryRun
       ? { elected: 0, incomplete: [] }
       : await executePlan(cluster, plan, throttle);
-    const grows = goal.kind === "rebalance" && goal.replicationFactor !== undefined;
-    const minIsrChanges = grows && incomplete.length === 0
-      ? await raiseMinIsr(cluster, dryRun)
+    const factors = goal.kind === "rebalance" ? goal.replicationFactor : undefined;
+    const minIsrChanges = factors !== undefined && incomplete.length === 0
+      ? await raiseMinIsr(cluster, factors, dryRun)
       : [];
     const { changes: partitions, brokers, partitionsMoved, newReplicas, bytesToCopy, warnings } =
       plan;
@@ -234,8 +242,8 @@ export const clusterRebalance: Command = {
     "factor are listed, with the command that raises them.\n" +
     '"default" is default.replication.factor, or the config for an internal topic, such as\n' +
     "offsets.topic.replication.factor.\n" +
-    "With --replication-factor, min.insync.replicas is then raised to the " +
-    "value in the brokers'\nconfiguration files, for the cluster and its internal topics.",
+    "With --replication-factor, min.insync.replicas is then raised to the value in the brokers'\n" +
+    "configuration files (default: 2 for three replicas), for the cluster and its internal topics.",
   async run(args) {
     noArguments(args);
     if (args.text("replication-factor") === "default") {

@@ -66,7 +66,6 @@ Deno.test("fault tolerance: a broker's defaults of one replica are listed, but a
   assertEquals(await cluster.healthCodes(), []);
 });
 
-/** With one configured voter, the internal topics default to one replica. */
 function withSingleVoter(voterRoles: string): (id: number) => Configs {
   return (id) => ({
     "process.roles": id === 1 ? voterRoles : "broker",
@@ -76,7 +75,7 @@ function withSingleVoter(voterRoles: string): (id: number) => Configs {
 
 Deno.test("fault tolerance: a single voter is listed, and is a health problem with three brokers", async () => {
   await using cluster = await startCluster(3, withSingleVoter("broker,controller"));
-  await cluster.expectRisks("quorumTooSmall", "internalTopicDefaults");
+  await cluster.expectRisks("quorumTooSmall");
   await until(async () => `${await cluster.healthCodes()}` === "quorumAtRisk");
 });
 

@@ -32,8 +32,10 @@ export class MirroredState {
     const changedAcls: string[] = [];
     let maskSources: Map<string, string> | undefined;
     for (const change of changes) {
-      if (change.kind === "config") this.config.setDynamic(change.defaults, change.perBroker);
-      else if (change.kind === "topicConfigs") {
+      if (change.kind === "config") {
+        this.config.setReplicated(change.isReplicated);
+        this.config.setDynamic(change.defaults, change.perBroker);
+      } else if (change.kind === "topicConfigs") {
         this.topicsWithConfigs[change.hasConfigs ? "add" : "delete"](change.name);
         if (change.maskSources === this.maskSources.get(change.name)) continue;
         this.maskSources = maskSources ??= new Map(this.maskSources);

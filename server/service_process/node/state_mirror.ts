@@ -122,7 +122,8 @@ export class StateMirror {
     const batch: StateChange[] = [];
     if (this.isConfigStale) {
       const defaults = withoutSecrets(config.dynamicDefaults);
-      batch.push({ kind: "config", defaults, perBroker: withoutSecrets(config.dynamicPerBroker) });
+      const perBroker = withoutSecrets(config.dynamicPerBroker);
+      batch.push({ kind: "config", defaults, perBroker, isReplicated: config.isReplicated });
       this.isConfigStale = false;
     }
     for (const change of imageChanges(sentImage ?? EMPTY_IMAGE, image, stale)) {

@@ -47,7 +47,7 @@ export class ConnectState {
   constructor(private readonly host: ServiceHost) {
     const { clock, scheduler, logger, config } = host;
     const connect = () => host.internalClient(CLIENT_ID);
-    const replicationFactor = config.number("offsets.topic.replication.factor");
+    const replicationFactor = () => config.number("offsets.topic.replication.factor");
     this.configs = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor });
     this.descriptions = new DescriptionCache(clock);
     this.statusClient = connect();

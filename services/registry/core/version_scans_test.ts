@@ -182,7 +182,7 @@ Deno.test("registry: a long check yields, and accounts for versions that are wri
   await using node = await TestBroker.start();
   const { clock, logger, scheduler } = node.broker.serviceHost;
   const connect = () => node.broker.serviceHost.internalClient("test");
-  const options = { connect, clock, logger, replicationFactor: 1 };
+  const options = { connect, clock, logger, replicationFactor: () => 1 };
   const held = new HeldScheduler();
   let isScanning = false;
   // Only scans are held, so that the registry continues to apply records.

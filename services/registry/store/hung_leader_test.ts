@@ -40,7 +40,7 @@ function externalRegistry({ sim, network }: ScriptedCluster, nodeId: number): Re
     connect: () => new ClusterClient({ bootstrapServers, clock, connect }),
     clock,
     logger: silentLog,
-    replicationFactor: -1,
+    replicationFactor: () => -1,
     scheduler: schedulerOf(clock),
   });
 }

@@ -150,7 +150,7 @@ Deno.test("_schemas: a principal without DescribeConfigs can register", async ()
   const caller = { principal, role: "admin", host: "127.0.0.1", port: 1, clientId: "cli" } as const;
   const { clock, scheduler, logger } = serviceHost;
   const connect = () => serviceHost.clientOf(caller);
-  const registry = new Registry({ connect, clock, scheduler, logger, replicationFactor: -1 });
+  const registry = new Registry({ connect, clock, scheduler, logger, replicationFactor: () => -1 });
   serviceHost.share(registry);
   assertEquals(await registerWith(registry, "B", "B"), 2);
   await deleteSchemas(secured.node.broker);

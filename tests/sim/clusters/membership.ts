@@ -120,7 +120,7 @@ export class Membership {
   async rebalance(): Promise<void> {
     await this.reassign({ kind: "rebalance", replicationFactor: REPLICATION_FACTOR });
     await this.admin.repeat(async (client) => {
-      await applyMinIsr(client, await planConfiguredMinIsr(client));
+      await applyMinIsr(client, await planConfiguredMinIsr(client, REPLICATION_FACTOR));
       return true;
     });
   }

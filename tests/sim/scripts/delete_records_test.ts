@@ -35,7 +35,8 @@ for (const replicas of [[1], NODE_IDS]) {
         await cluster.createTopic("t", replicas);
         await cluster.produce("t", ["a"]);
         for (const id of replicas) await cluster.replicaOn(id, "t")!.log.sync();
-        await cluster.produce("t", ["b", "c"]);
+        // The only replica would fsync a write with acks=all, and then could not lose its end.
+        await cluster.produce("t", ["b", "c"], replicas.length === 1 ? 1 : -1);
         assertEquals(await deleteRecords(cluster, replicas.length === 1 ? 0 : 10_000), "NONE");
         for (const id of NODE_IDS) {
           cluster.node(id).crash("killed");

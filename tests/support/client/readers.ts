@@ -256,7 +256,7 @@ export const READERS = {
       scheduler: run.host.scheduler,
       logger: loggerOf(run),
       reader: { apply: ({ value }) => run.receive(value), reset() {} },
-      replicationFactor: 1,
+      replicationFactor: () => 1,
     });
     run.resources.defer(() => topic.close());
     repeat(run, () => topic.catchUp());

@@ -231,7 +231,7 @@ Deno.test("Connect configs: a new reader has the same state after compaction, an
 
   const { clock, scheduler, logger } = host;
   const connect = () => host.internalClient("test");
-  const store = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor: 1 });
+  const store = new ConfigStore({ connect, clock, scheduler, logger, replicationFactor: () => 1 });
   try {
     assert(await store.catchUp());
     assertEquals(store.connectors, await context.state.connectors());

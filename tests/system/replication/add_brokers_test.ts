@@ -50,11 +50,6 @@ async function grow(machines: GuideMachines, single: NodeProcess): Promise<NodeP
   const properties = await guideLines(SECTION, "properties");
   const first = await machines.start(1, properties);
   const others = await Promise.all([2, 3].map((id) => machines.start(id, properties)));
-  for (const node of [first, ...others]) {
-    await node.waitForLogMatching(({ level, configured, effective }) =>
-      level === "warn" && configured === 2 && effective === 1
-    );
-  }
   for (const line of await guideLines(SECTION, "sh")) await machines.run(line);
   return [first, ...others];
 }

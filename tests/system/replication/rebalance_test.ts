@@ -91,12 +91,7 @@ Deno.test("cluster rebalance: if only internal topics are below their default, r
   await using directory = await TemporaryDirectory.create();
   await using machines = new GuideMachines(directory, {});
   const properties = await guideLines("From one node to three", "properties");
-  const first = await grow(
-    machines,
-    properties.filter((line) =>
-      !/^(default\.replication\.factor|min\.insync\.replicas)=/.test(line)
-    ),
-  );
+  const first = await grow(machines, [...properties, "default.replication.factor=1"]);
   await machines.run("takhin topic create wide --partitions 3 --replication-factor 2");
   await machines.run(REBALANCE);
   const command = `${REBALANCE} --replication-factor default`;

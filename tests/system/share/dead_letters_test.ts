@@ -94,7 +94,7 @@ Deno.test("dead letters: a record waits for its topic, and the next leader write
     )
   );
   assertEquals(await setConfigs(client.node(3), "group", "g", GROUP_CONFIGS), null);
-  const topicId = await create("t", [1, 2]);
+  const topicId = await create("t", [1, 2], { "min.insync.replicas": "1" });
   const key = { groupId: "g", topicId, partition: 0 };
   await waitUntil(() => services(1).replicas.find("t", 0)?.isLeader === true);
   await services(1).sharePersister.initialize(key, 1, 0);

@@ -94,7 +94,8 @@ async function runFault(fault: Fault, shared: Omit<Servers, "resources">): Promi
   const topicOn = (name: string, brokerIds: readonly number[], policy = "delete") => ({
     name,
     assignments: [{ partitionIndex: 0, brokerIds: [...brokerIds] }],
-    configs: [["cleanup.policy", policy]] as const,
+    // An unclean election needs a leader that has written on its own.
+    configs: [["cleanup.policy", policy], ["min.insync.replicas", "1"]] as const,
   });
   const offsets = topicOn("__consumer_offsets", [1], "compact");
   await createTopics(admin, [offsets, topicOn(TOPIC, replicas), topicOn(OTHER_TOPIC, [1])]);

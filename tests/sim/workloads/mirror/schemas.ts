@@ -55,7 +55,7 @@ class SchemaUsers {
       random,
       scheduler: schedulerOf(clock),
       logger: { debug: log, info: log, warn: log, error: log },
-      replicationFactor: site.ids.length,
+      replicationFactor: () => site.ids.length,
     });
   }
 

@@ -72,7 +72,7 @@ async function replicate(client: ClusterClient, firstReplica: number): Promise<b
     await client.request(AlterPartitionReassignments, { timeoutMs, topics });
     return false;
   }
-  await applyMinIsr(client, await planConfiguredMinIsr(client));
+  await applyMinIsr(client, await planConfiguredMinIsr(client, 3));
   return true;
 }
 
