@@ -4,6 +4,7 @@ import { compactionResults } from "./compaction.ts";
 import { connect } from "./connect/connect.ts";
 import { iceberg } from "./connect/iceberg.ts";
 import { slowReads } from "./disk/reads.ts";
+import { slowFsync } from "./disk/slow_fsync.ts";
 import { slowWrites } from "./disk/writes.ts";
 import { FAULT_RUN_MINUTES, faults } from "./faults/faults.ts";
 import { consolePart } from "./http/console.ts";
@@ -18,6 +19,7 @@ import { cluster } from "./parts/cluster.ts";
 import { codecs } from "./parts/codecs.ts";
 import { connections } from "./parts/connections.ts";
 import { consume } from "./parts/consume.ts";
+import { durable } from "./parts/durable.ts";
 import { groups } from "./parts/groups.ts";
 import { handshakes } from "./parts/handshakes.ts";
 import { latency } from "./parts/latency.ts";
@@ -138,6 +140,16 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     slowWrites,
     "comparesCheckouts",
   ),
+  "slow-fsync": part(
+    "the default node on a disk with a 10 ms fsync (needs root)",
+    slowFsync,
+    "extra",
+  ),
+  durable: {
+    ...part("producers that wait for an fsync, on 1 to 2,000 partitions", durable, "extra"),
+    // Deleting thousands of logs takes minutes on a disk that discards their blocks.
+    minutes: 20,
+  },
   tls: part("Java producer and consumer over TLS; CPU", tls),
   handshakes: part("1,000 concurrent TLS handshakes", handshakes),
   cluster: part("three nodes with replication", cluster),

@@ -1,9 +1,20 @@
 /** Launches Takhin from a checkout with the same command and permissions as `deno task start`. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { sourceCommand, startArguments, TAKHIN_ENV } from "../../tests/support/processes/takhin.ts";
-import { type BrokerKind, defaultListener, type Settings } from "./broker.ts";
+import { type BrokerKind, type Configs, defaultListener, type Settings } from "./broker.ts";
 
-/** Returns a launcher for the checkout in `project`. */
+const FSYNC_KEY = "takhin.acks.fsync.enable";
+
+/** Restores Takhin's default, for a comparison in which the other broker fsyncs too. */
+export const WITH_FSYNC: Configs = { [FSYNC_KEY]: "true" };
+
+/** Kafka acknowledges without an fsync, and so does a checkout that lacks the config. */
+function withoutFsync(project: string): Configs {
+  const reference = Deno.readTextFileSync(joinPath(project, "docs/reference/configuration.md"));
+  return reference.includes(FSYNC_KEY) ? { [FSYNC_KEY]: "false" } : {};
+}
+
+/** Returns a launcher for the checkout in `project`. Unless `settings` differ, acks need no fsync. */
 export function takhin(
   name: string,
   project: string,
@@ -20,6 +31,7 @@ export function takhin(
       const configs = {
         "listeners": `${defaultListener(otherConfigs, port, host)},${listeners}`.replace(/,$/, ""),
         "log.dirs": joinPath(directory, "data"),
+        ...withoutFsync(project),
         ...otherConfigs,
       };
       return [...program, ...startArguments(configs)];

@@ -8,6 +8,8 @@ const METHOD = `
 - **One small machine.** Clients and brokers share its cores and talk over loopback. The client often limits throughput, so CPU
   per GiB says more about a broker than its rate. Kafka gains more from additional cores than Takhin does, so the ratios do not
   carry over to large servers.
+- **No fsync before an acknowledgment.** Kafka has none by default, so Takhin runs with \`takhin.acks.fsync.enable=false\`.
+  [Durable writes](EXTRAS.md#durable-writes) compares the two with an fsync, and has the price of Takhin's default.
 - **Rounds.** The brokers take turns within each round, and the order rotates. A figure without a range was measured once.
 - **Warm-up.** Throughput and latency are measured after unmeasured load, so that the JVM has compiled Kafka's code. Kafka has the
   heap size and JVM options of its start script.

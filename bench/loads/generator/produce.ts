@@ -4,6 +4,7 @@
  */
 import { sumOf } from "../../../lib/collections/sum.ts";
 import { sleep } from "../../../tests/support/sleep.ts";
+import { Histogram } from "../../histogram.ts";
 import { produceFrames, requireProduced } from "./frames.ts";
 import { RawConnection } from "./raw_connection.ts";
 import type { ProduceResult, ProduceSpec } from "./spec.ts";
@@ -37,8 +38,9 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
     startMs,
     endMs: startMs + spec.seconds * 1000,
   };
+  const latencies = new Histogram();
   const counts = await Promise.all(
-    sockets.map((socket, i) => keepBusy(socket, framesBySocket[i], pace)),
+    sockets.map((socket, i) => keepBusy(socket, framesBySocket[i], pace, latencies)),
   );
   for (const socket of sockets) socket.close();
   const requestsPerSecond = sumOf(counts, ({ measured }) => measured) / spec.seconds;
@@ -47,6 +49,7 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
   return {
     requestsPerSecond,
     megabytesPerSecond: requestsPerSecond * requestBytes / BYTES_PER_MB,
+    p99Ms: latencies.at(0.99) / 1000,
     totalBytes: requests * requestBytes,
   };
 }
@@ -84,16 +87,24 @@ async function keepBusy(
   socket: RawConnection,
   frames: readonly Uint8Array[],
   { inFlight, intervalMs, startMs, endMs }: Pace,
+  latencies: Histogram,
 ): Promise<{ sent: number; measured: number }> {
   const firstMs = performance.now();
   let sent = 0;
-  const sendNext = () => socket.send(frames[sent++ % frames.length]);
+  const sentMs = new Float64Array(inFlight);
+  const sendNext = () => {
+    sentMs[sent % inFlight] = performance.now();
+    return socket.send(frames[sent++ % frames.length]);
+  };
   for (let i = 0; i < inFlight; i++) await sendNext();
   let measured = 0;
   for (let received = 0; received < sent; received++) {
     requireProduced(await socket.receive());
     const nowMs = performance.now();
-    if (nowMs >= startMs && nowMs < endMs) measured++;
+    if (nowMs >= startMs && nowMs < endMs) {
+      measured++;
+      latencies.record((nowMs - sentMs[received % inFlight]) * 1000);
+    }
     if (nowMs >= endMs) continue;
     const earlyMs = firstMs + sent * intervalMs - nowMs;
     if (earlyMs > 0) await sleep(earlyMs);

@@ -86,6 +86,8 @@ export interface ProduceResult {
   readonly requestsPerSecond: number;
   /** Counts record values only, without record and protocol overhead. */
   readonly megabytesPerSecond: number;
+  /** The time from sending a request until its response. */
+  readonly p99Ms: number;
   /** The uncompressed size of all values that were produced, including the warm-up. */
   readonly totalBytes: number;
 }
