@@ -22,13 +22,17 @@ const CHECKSUMS = /^([\da-f]{8})\.([\da-f]{8})\./;
 const REPLACEMENT_CHARACTER = "\ufffd";
 
 const encoder = new TextEncoder();
+/** Allocating the bytes of a short text costs more than its checksum. */
+const scratch = new Uint8Array(16 * 1024);
 
 function checksum(bytes: Uint8Array): string {
   return (crc32c(bytes) >>> 0).toString(16).padStart(8, "0");
 }
 
 function readableChecksum({ text, schemaId, message }: ReadableContent): string {
-  return checksum(encoder.encode(`${schemaId ?? ""} ${message ?? ""} ${text}`));
+  const covered = `${schemaId ?? ""} ${message ?? ""} ${text}`;
+  const { read, written } = encoder.encodeInto(covered, scratch);
+  return checksum(read === covered.length ? scratch.subarray(0, written) : encoder.encode(covered));
 }
 
 export function formatOriginal(bytes: Uint8Array, readable: ReadableContent): string {

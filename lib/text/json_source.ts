@@ -36,6 +36,12 @@ const KIND_BY_FIRST_CHARACTER: Readonly<Record<string, JsonKind | undefined>> = 
   f: "boolean",
 };
 
+/** Indexed by the code of a value's first character. */
+const KINDS: readonly JsonKind[] = Array.from(
+  { length: 0x80 },
+  (_, code) => KIND_BY_FIRST_CHARACTER[String.fromCharCode(code)] ?? "number",
+);
+
 /** The message is a phrase for users, such as "expected a colon". */
 export class JsonSyntaxError extends Error {
   override name = "JsonSyntaxError";
@@ -128,10 +134,11 @@ function checkValue(text: string, start: number, ends: Ends): number {
 
 /** The text must be valid. */
 function endOfString(text: string, start: number): number {
-  for (let at = start + 1;; at++) {
-    const code = text.charCodeAt(at);
-    if (code === QUOTE) return at + 1;
-    if (code === BACKSLASH) at++;
+  for (let quote = text.indexOf('"', start + 1);; quote = text.indexOf('"', quote + 1)) {
+    let before = quote - 1;
+    while (text.charCodeAt(before) === BACKSLASH) before--;
+    // An even number of backslashes escape each other, and not the quote.
+    if ((quote - before) % 2 === 1) return quote + 1;
   }
 }
 
@@ -173,7 +180,7 @@ export class JsonSource {
   }
 
   get kind(): JsonKind {
-    return KIND_BY_FIRST_CHARACTER[this.text[this.start]] ?? "number";
+    return KINDS[this.text.charCodeAt(this.start)];
   }
 
   get source(): string {

@@ -18,6 +18,9 @@ import { type ReadItem, RecordFileError } from "../types.ts";
 /** A longer cell is not compared with column names. */
 const NAME_CHARACTERS_MAX = 1_000;
 
+/** Every header names the value column, so this spares most rows the comparison with all names. */
+const MAY_NAME_VALUE = /^[\W_]*v/i;
+
 const KEY_VALUE_HEADER = /^key ?[,;\t|] ?value$/i;
 const MARKDOWN_RULE = /^ ?(?::?-{3,}:? ?)?$/;
 // deno-lint-ignore no-control-regex
@@ -178,6 +181,7 @@ export class CsvReader implements FormatReader {
       if (!cells.every((cell) => this.nameSet.has(columnName(cell)))) return false;
       return new Set(["", ...cells.map(columnName)]).size === this.nameSet.size;
     }
+    if (!cells.some((cell) => MAY_NAME_VALUE.test(cell))) return false;
     const columns = new Set<string>();
     for (const cell of cells) {
       if (cell.trim() === "") continue;
