@@ -6,6 +6,7 @@ import { findTarget, requireWriteAccess } from "../../client/record_files/import
 import { InvalidOptionError } from "../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../client/record_files/read/read.ts";
 import type { ReadOptions } from "../../client/record_files/types.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
@@ -34,6 +35,8 @@ const OPTION_NAMES = {
   types: "--type",
   dialect: "--dialect",
   discardTimestamps: "--discard-timestamps",
+  discardPartitions: "--discard-partitions",
+  keepPartitions: "--keep-partitions",
 } as const;
 
 function readOptionsFrom(args: Arguments): ReadOptions {
@@ -56,13 +59,20 @@ function readOptionsFrom(args: Arguments): ReadOptions {
       table: tableOptions(table, OPTION_NAMES),
       dialect: choice(args, "dialect", ["export", "compact"]),
       discardTimestamps: args.has("discard-timestamps"),
-      ignoreInvalidPartitions: !args.has("keep-partitions"),
+      discardPartitions: args.has("discard-partitions"),
       optionNames: OPTION_NAMES,
     };
   } catch (error) {
     if (!(error instanceof InvalidOptionError)) throw error;
     throw new ArgumentError(`${OPTION_NAMES[error.option]}: ${error.message}`);
   }
+}
+
+/** Undefined leaves the choice to the import. */
+function keepPartitionsFrom(args: Arguments): boolean | undefined {
+  if (!args.has("discard-partitions")) return args.has("keep-partitions") || undefined;
+  if (!args.has("keep-partitions")) return false;
+  throw new ArgumentError("--keep-partitions cannot be combined with --discard-partitions");
 }
 
 function formatContent(content: PreviewContent | null): string {
@@ -140,29 +150,32 @@ export const importCommand: Command = {
       choices: ["export", "compact"],
       summary: "How to read ambiguous JSON: export or compact",
     },
-    "keep-partitions": { summary: "Use the partitions in the file (default: partition by key)" },
+    "keep-partitions": { summary: "Always use the partitions in the file (default: if they fit)" },
+    "discard-partitions": { summary: "Ignore the partitions in the file, and partition by key" },
     "discard-timestamps": { summary: "Use the current time (default: the file's timestamps)" },
     ...WRITE_OPTIONS,
     json: JSON_OPTION,
   },
   notes: [
-    "FILE may be - for standard input. A regular file is checked first: if it cannot be read to its",
-    "end, nothing is written. Rejected records are listed, the others are written, and the exit code",
+    "FILE may be - for standard input. A regular file is checked first. Nothing is written if it",
+    "cannot be read to its end, if retention would delete its records, or if its schemas or",
+    "partitions do not fit. Rejected records are listed, the others are written, and the exit code",
     "is 1. After a failure, rejection or Ctrl-C, --resume writes exactly the missing records.",
   ].join("\n"),
   async run(args) {
     if (args.positional.length !== 2) throw new ArgumentError("expected a topic and a file");
     const [topic, path] = args.positional;
     const readOptions = { ...readOptionsFrom(args), formatHint: inferFormatHint(path) };
+    const keepPartitions = keepPartitionsFrom(args);
     using input = await InputFile.open(path === "-" ? undefined : path);
     return await withDestination(args, topic, true, async (destination) => {
       const options = {
         ...destination,
         target: await findTarget(destination.cluster, topic),
         read: (chunks: AsyncIterable<Uint8Array>) => readRecordFile(chunks, readOptions),
-        keepPartitions: args.has("keep-partitions"),
-        discardTimestampsName: OPTION_NAMES.discardTimestamps,
-        keepPartitionsName: "--keep-partitions",
+        keepPartitions,
+        optionNames: OPTION_NAMES,
+        checkedAtMs: input.isRegular ? systemClock.now() : undefined,
       };
       if (args.has("dry-run")) {
         await requireWriteAccess(destination.cluster, topic);

@@ -3,7 +3,7 @@ import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { fetchRecords } from "../../tests/support/fetch_records.ts";
 import { MISSING_RANGES_MAX } from "../../client/record_files/import/ledger.ts";
 import { formatOriginal } from "../../client/record_files/original.ts";
-import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { run } from "../testing/run.ts";
 
 const PROTO = 'syntax = "proto3"; message Created { int32 id = 1; } ' +
@@ -162,20 +162,6 @@ Deno.test("produce: an invalid object is not stored as a string if the schema ha
   await fixture.register("JSON", '{"properties":{"id":{"type":"integer"}}}');
   const { err } = await fixture.produce('{"id":"x"}\n{"id":1\n{"id":1}\n', "--schema", "t-value");
   assertEquals(await fixture.values(), ['\0\0\0\0\x01{"id":1}'], err);
-});
-
-Deno.test("import: warns about schema IDs that this registry lacks or uses differently", async () => {
-  await using fixture = await start();
-  await fixture.register("AVRO", '"string"');
-  const schema = { id: 1, type: "JSON", subject: "other-value" };
-  const records = [
-    { valueBase64: Uint8Array.of(0, 0, 0, 0, 9, 2).toBase64() },
-    { value: { encoding: "schema", data: '"a"', schema } },
-  ];
-  const { code, err } = await fixture.import(JSON.stringify(records));
-  assertEquals(code, 0, err);
-  assert(err.includes("schema ID 9, which is not in this cluster's registry"), err);
-  assert(err.includes("JSON of subject other-value in the file, but AVRO of subject t-value"), err);
 });
 
 Deno.test("import: a table takes its column types from an Avro schema, unless they are declared", async () => {

@@ -25,6 +25,16 @@ const encoder = new TextEncoder();
 /** After this many rejected lines, the input is assumed to be in the wrong format. */
 const REJECTED_LINES_MAX = 100;
 
+const OPTION_NAMES = {
+  encoding: "--encoding",
+  format: "takhin import --format",
+  table: "takhin import --table",
+  dialect: "takhin import --dialect",
+  discardTimestamps: "takhin import --discard-timestamps",
+  discardPartitions: "takhin import --discard-partitions",
+  keepPartitions: "takhin import --keep-partitions",
+} as const;
+
 type InputReader = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
 
 /** Returns the line's record, the reason why it has none, or null for a line to skip. */
@@ -96,13 +106,7 @@ function jsonReader(args: Arguments): InputReader {
       encoding,
       format: "json",
       defaultDialect: "compact",
-      optionNames: {
-        encoding: "--encoding",
-        format: "takhin import --format",
-        table: "takhin import --table",
-        dialect: "takhin import --dialect",
-        discardTimestamps: "takhin import --discard-timestamps",
-      },
+      optionNames: OPTION_NAMES,
     });
   const { fixedKey, headers } = commonFields(args);
   if (fixedKey === null && headers.length === 0) return read;
@@ -195,7 +199,8 @@ export const produce: Command = {
         read,
         partition,
         keepPartitions: true,
-        followsRecreatedTopic: true,
+        isProducer: true,
+        optionNames: OPTION_NAMES,
         onRejected(problem) {
           rejected++;
           printProblem(problem);

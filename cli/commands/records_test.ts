@@ -16,7 +16,6 @@ import {
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
 import { lines, run, type RunOptions, runWith } from "../testing/run.ts";
-import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 
 /** A node with a topic `t`, and runners for `produce` and `consume`. */
 class Fixture implements AsyncDisposable {
@@ -103,10 +102,11 @@ Deno.test("produce and consume: headers are printed first, with the key separato
 
 Deno.test("produce and consume: all record fields round-trip through JSON", async () => {
   await using fixture = await Fixture.open(2);
+  const nowMs = Date.now();
   const records = [
-    { key: "k", value: "v", headers: [{ name: "h", value: "1" }], timestamp: RECORD_TIME_MS },
-    { key: null, value: null, headers: [], timestamp: RECORD_TIME_MS + 1 },
-    { keyBase64: "/w==", value: "ü", headers: [], timestamp: RECORD_TIME_MS + 2 },
+    { key: "k", value: "v", headers: [{ name: "h", value: "1" }], timestamp: nowMs },
+    { key: null, value: null, headers: [], timestamp: nowMs + 1 },
+    { keyBase64: "/w==", value: "ü", headers: [], timestamp: nowMs + 2 },
   ].map((record) => ({ ...record, partition: 1 }));
   const text = records.map((record) => JSON.stringify(record)).join("\n");
   assertEquals((await fixture.produce(text, "--json")).code, 0);
@@ -331,30 +331,6 @@ Deno.test("consume --offset accepts common names, and skips partitions that are 
   }
   assertEquals(await fixture.consumed("-o", "start"), "a\nb\nc\n");
   assert((await fixture.consume("-o", "first")).err.includes("expected beginning, end"));
-});
-
-Deno.test("import warns once if keys leave their partitions in the file", async () => {
-  await using fixture = await Fixture.open(3);
-  await using directory = await TemporaryDirectory.create();
-  const path = `${directory.path}/records.jsonl`;
-  const warnings = async (text: string, ...args: string[]) => {
-    await Deno.writeTextFile(path, text);
-    const { code, err } = await run(
-      "import",
-      "t",
-      path,
-      "-b",
-      `127.0.0.1:${fixture.node.port}`,
-      ...args,
-    );
-    assertEquals(code, 0, err);
-    return err.split("--keep-partitions").length - 1;
-  };
-  const moved = [0, 1, 2].map((partition) => JSON.stringify({ key: "k", value: "v", partition }))
-    .join("\n");
-  assertEquals([await warnings(moved, "--dry-run"), await warnings(moved)], [1, 1]);
-  assertEquals(await warnings(await fixture.consumed("--json")), 0);
-  assertEquals(await warnings(moved, "--keep-partitions"), 0);
 });
 
 Deno.test("--bootstrap-server accepts a listener name, but never uses plaintext for SSL://", async () => {

@@ -37,7 +37,7 @@ Deno.test("compileFormat: keeps binary data, and gives null the length -1", () =
 });
 
 Deno.test("compileFormat: decoded JSON replaces the value and its length", () => {
-  const decodedValue = { json: '{"n":1}', id: 1 };
+  const decodedValue = { json: '{"n":1}', id: 1, fingerprint: "" };
   assertEquals(format("%V %v %k", { decodedValue }), bytes('7 {"n":1} 键'));
 });
 

@@ -1,8 +1,9 @@
 /** `consume --schema`: decodes keys and values with the registry's schemas. */
 import type { CompactRecord, SchemaRendering } from "../../client/record_files/write_compact.ts";
 import { readSchemaMark } from "../../client/schema_registry/wire_format.ts";
+import { schemaFingerprint } from "../../services/registry/schemas/fingerprint.ts";
 import { renderData } from "../../services/registry/schemas/payload.ts";
-import type { Serdes } from "../../services/registry/serdes.ts";
+import type { RegisteredSchema, Serdes } from "../../services/registry/serdes.ts";
 
 const decoder = new TextDecoder();
 
@@ -11,6 +12,16 @@ export function recordDecoder(
   serdes: Serdes,
   topic: string,
 ): (record: CompactRecord) => Promise<CompactRecord> {
+  // Only registered schemas are added, so the registry bounds its size.
+  const fingerprints = new Map<string, string>();
+  const fingerprintOf = async (schema: RegisteredSchema): Promise<string> => {
+    const { id, type, guid } = schema;
+    const key = `${id} ${guid}`;
+    if (!fingerprints.has(key)) {
+      fingerprints.set(key, schemaFingerprint(id, type, await serdes.sourceOf(schema)));
+    }
+    return fingerprints.get(key)!;
+  };
   const decode = async (record: CompactRecord, isKey: boolean): Promise<SchemaRendering | null> => {
     const bytes = isKey ? record.key : record.value;
     const headers = record.headers.map(([name, value]) => [decoder.decode(name), value] as const);
@@ -18,7 +29,8 @@ export function recordDecoder(
     if (marked === null) return null;
     const schema = await serdes.schemaOf(marked.mark, topic, isKey);
     const rendered = schema && renderData(schema.parsed, marked.data, { logicalTypes: true });
-    return schema && rendered && { ...rendered, id: schema.id };
+    if (schema === null || rendered === null) return null;
+    return { ...rendered, id: schema.id, fingerprint: await fingerprintOf(schema) };
   };
   return async (record) => ({
     ...record,

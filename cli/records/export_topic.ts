@@ -66,6 +66,7 @@ async function openScan(
   { topic, format, keyFormat, valueFormat }: ExportRequest,
   range: RangeRequest,
 ): Promise<TopicScan> {
+  const { topicId, partitions } = await client.topic(topic);
   const spec: SearchSpec = {
     topic,
     filter: { isolation: range.isolation },
@@ -74,7 +75,7 @@ async function openScan(
     masks: [],
     keyFormat,
     valueFormat,
-    export: { format, topicId: (await client.topic(topic)).topicId },
+    export: { format, topicId, partitionCount: partitions.length },
   };
   // With an explicit encoding, the export works without access to the registry.
   const registryFor = (isKey: boolean) => {

@@ -1,10 +1,12 @@
 /** The schema options of `produce` and `import`. */
 import type { ImportSchemas } from "../../client/record_files/import/types.ts";
+import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { RegistryError } from "../../services/registry/core/errors.ts";
 import { type PartOptions, RegistrySchemas } from "../../services/registry/import_schemas.ts";
 import { type RegisteredSchema, Serdes } from "../../services/registry/serdes.ts";
+import { InputError } from "../command.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
 
 const LATEST = -1;
@@ -34,7 +36,7 @@ async function partOptions(
   const name = args.text(`${prefix}schema`);
   const message = args.text(`${prefix}message`);
   const messageOption = `--${prefix}message`;
-  if (name === undefined) return { message, messageOption };
+  if (name === undefined) return { message, messageOption, schemaOption: `--${prefix}schema` };
   const schema = await resolveSchema(serdes, name, `${prefix}schema`);
   const names = schema.parsed.messageNames?.();
   if (message === undefined || names?.includes(message)) return { schema, message, messageOption };
@@ -61,6 +63,12 @@ export function withImportSchemas<T>(
       key: await partOptions(args, serdes, "key-"),
       value: await partOptions(args, serdes, ""),
     };
-    return await run(() => Promise.resolve(new RegistrySchemas(options)));
+    return await run(() => Promise.resolve(new RegistrySchemas(options))).catch((error) => {
+      if (!(error instanceof RegistryError)) throw error;
+      throw new InputError(
+        `cannot check the file's schemas: ${error.message.replace(/\.$/, "")}. This requires the ` +
+          `Read permission on the topic ${SCHEMAS_TOPIC}`,
+      );
+    });
   });
 }

@@ -9,6 +9,8 @@ export interface SchemaContent {
   /** The subject and type that the ID had in the exporting registry, if the file specifies them. */
   readonly subject?: string;
   readonly schemaType?: string;
+  /** Identifies the exported schema by its content. Exports up to version 0.4.0 have none. */
+  readonly fingerprint?: string;
   /** Set if the file has original bytes for this content, but its text was edited. */
   readonly isEdited?: true;
 }
@@ -28,7 +30,12 @@ export interface FileRecord {
   readonly headers: readonly (readonly [name: Uint8Array, value: FileContent])[];
   /** Unix time in milliseconds. Undefined if the file has none or the caller discards timestamps. */
   readonly timestamp: number | undefined;
+  /** Undefined if the file has none or the caller discards partitions. */
   readonly partition: number | undefined;
+  /** The topic from which the record was read, if the file names it. */
+  readonly topic?: string;
+  /** The partition count of that topic. Exports up to version 0.4.0 have none. */
+  readonly partitionCount?: number;
 }
 
 export const SEPARATORS = [",", ";", "\t", "|"] as const;
@@ -60,7 +67,9 @@ export type OptionName =
   | "keyColumn"
   | "types"
   | "dialect"
-  | "discardTimestamps";
+  | "discardTimestamps"
+  | "discardPartitions"
+  | "keepPartitions";
 
 export interface ReadOptions {
   /** The name of the text encoding (default: detect UTF-8, UTF-16 and UTF-32). */
@@ -80,8 +89,8 @@ export interface ReadOptions {
   readonly defaultDialect?: JsonDialect;
   /** Do not parse timestamps, so that invalid ones do not reject their records. */
   readonly discardTimestamps?: boolean;
-  /** Set if partitions only serve for warnings, so that an invalid one does not reject its record. */
-  readonly ignoreInvalidPartitions?: boolean;
+  /** Do not parse partitions, for the same reason. */
+  readonly discardPartitions?: boolean;
   /** Lowers the size limit of one row or JSON object. */
   readonly recordCharactersMax?: number;
   /** How messages spell each option for the user, such as `--table` or `table=true`. */

@@ -5,7 +5,9 @@ export interface WrittenContent {
   readonly encoding: string;
   readonly data: string;
   readonly masked: boolean;
-  readonly schema: { readonly id: number; readonly message?: string } | null;
+  readonly schema:
+    | { readonly id: number; readonly message?: string; readonly fingerprint?: string }
+    | null;
   /** The result of `formatOriginal`, if `data` does not determine the bytes. */
   readonly original?: string;
 }
@@ -27,6 +29,8 @@ export interface WrittenRecord {
   readonly value: WrittenContent | null;
   readonly headers: readonly WrittenHeader[];
   readonly transaction: string | null;
+  /** The topic's partition count, from which an import sees whether the partitions fit. */
+  readonly partitionCount?: number;
 }
 
 export interface ExportWriter {
@@ -57,6 +61,9 @@ export const CSV_COLUMNS = [
   "value_message",
   "key_original",
   "value_original",
+  "key_fingerprint",
+  "value_fingerprint",
+  "partition_count",
 ] as const;
 
 export const EXPORT_WRITERS = {
@@ -130,5 +137,8 @@ function csvRow(record: WrittenRecord): string {
     value?.schema?.message ?? "",
     key?.original ?? "",
     value?.original ?? "",
+    key?.schema?.fingerprint ?? "",
+    value?.schema?.fingerprint ?? "",
+    record.partitionCount ?? "",
   ].join(",");
 }

@@ -7,6 +7,7 @@ import { formatOriginal } from "./original.ts";
 export interface SchemaRendering {
   readonly json: string;
   readonly id: number;
+  readonly fingerprint: string;
   /** The full name of the Protobuf message. */
   readonly message?: string;
 }
@@ -39,11 +40,12 @@ function fields(
     const text = utf8Text(bytes);
     return text === null ? { [`${name}Base64`]: bytes.toBase64() } : { [name]: text };
   }
-  const { id, message } = decoded;
+  const { id, message, fingerprint } = decoded;
   const value = parseExactJson(decoded.json);
   // Parsing normalizes whitespace and key order, so the checksum must cover the text as it is written.
   const original = formatOriginal(bytes, { text: JSON.stringify(value), schemaId: id, message });
-  return { [name]: value, [`${name}Schema`]: { id, message }, [`${name}Original`]: original };
+  const schema = { id, message, fingerprint };
+  return { [name]: value, [`${name}Schema`]: schema, [`${name}Original`]: original };
 }
 
 /** One record, without a trailing newline. */

@@ -142,6 +142,7 @@ function plainContent(
   if (decoded !== null && isAuto) {
     const rendered = renderTruncated(encoder.encode(decoded.json), "schema", bytesMax);
     const schema = toSchemaJson(decoded);
+    if (withOriginal) schema!.fingerprint = decoded.fingerprint;
     const content: ContentJson = { encoding: "schema", ...rendered, size, masked: false, schema };
     // The bytes can hold more than the rendering that the masks were checked against.
     return withOriginal && masks.isEmpty ? addOriginal(content, bytes) : content;

@@ -1,8 +1,11 @@
-/** Serializes the records of an import with the registry's schemas, and checks the schema IDs that they carry. */
+/** Serializes the records of an import with the registry's schemas, and translates their schema IDs. */
 import { LRUCache } from "lru-cache";
 import {
   GUID_PREFIX_BYTES,
+  type MarkedPayload,
+  PREFIX_BYTES,
   readSchemaMark,
+  schemaIdHeader,
   schemaIdHeaderName,
   schemaIdPrefix,
 } from "../../client/schema_registry/wire_format.ts";
@@ -10,6 +13,7 @@ import type { SchemaVerdict, SubjectNameStrategy } from "../host.ts";
 import {
   type ImportSchemas,
   RejectedRecordError,
+  SchemaMismatchError,
   type SchemaValidation,
   type SerializedRecord,
 } from "../../client/record_files/import/types.ts";
@@ -23,13 +27,14 @@ import {
   type EncodeOptions,
   SchemaDataError,
 } from "./schemas/parsed_schema.ts";
-import type { Header } from "./schemas/payload.ts";
+import { readsAsExported, SchemaMatcher } from "./schema_matcher.ts";
+import { guidPrefix, type Header } from "./schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "./serdes.ts";
 
 /** Bounds each cache of lookups. */
 const CACHED_MAX = 1_000;
-/** Binary data can look like any number of schema IDs, so only this many are checked unless the file names them. */
-const GUESSED_IDS_MAX = 8;
+/** Binary data can look like any number of schema IDs, so only this many are checked. */
+const GUESSED_IDS_MAX = 100;
 /** If the file names no Protobuf message, the JSON is tried against at most this many. */
 const MESSAGES_TRIED_MAX = 64;
 
@@ -49,6 +54,8 @@ export interface PartOptions {
   readonly message?: string;
   /** The name of the option that sets `message`, for error messages. */
   readonly messageOption: string;
+  /** The name of the option that sets `schema`, if the caller has one. */
+  readonly schemaOption?: string;
 }
 
 export interface RegistrySchemasOptions {
@@ -63,6 +70,16 @@ export interface RegistrySchemasOptions {
 
 type RecordHeader = SerializedRecord["headers"][number];
 
+/** A key, a value or a header value that is being serialized. */
+interface Part {
+  readonly isKey: boolean;
+  /** The topic from which it was exported. */
+  readonly topic: string | undefined;
+  /** The record's headers, in which the schema header is updated if necessary. */
+  readonly headers: RecordHeader[];
+  readonly warn: (message: string) => void;
+}
+
 const partName = (isKey: boolean) => isKey ? "key" : "value";
 
 function decodeHeaderNames(headers: readonly RecordHeader[]): Header[] {
@@ -71,6 +88,25 @@ function decodeHeaderNames(headers: readonly RecordHeader[]): Header[] {
 
 function schemaHeaderIndex(headers: readonly RecordHeader[], isKey: boolean): number {
   return headers.findLastIndex(([name]) => lenient.decode(name) === schemaIdHeaderName(isKey));
+}
+
+/** Returns the bytes with the schema's ID in their prefix, or changes it in their header. */
+function withSchemaId(
+  bytes: Uint8Array,
+  { mark }: MarkedPayload,
+  { id, guid }: RegisteredSchema,
+  { isKey, headers }: Part,
+): Uint8Array {
+  if ("id" in mark ? mark.id === id : mark.guid === guid) return bytes;
+  const replaced = (marked: Uint8Array) =>
+    "id" in mark
+      ? concatenate([schemaIdPrefix(id), marked.subarray(PREFIX_BYTES)])
+      : concatenate([guidPrefix(guid), marked.subarray(GUID_PREFIX_BYTES)]);
+  const header = schemaIdHeader(headers, isKey);
+  if (header === undefined) return replaced(bytes);
+  const at = schemaHeaderIndex(headers, isKey);
+  headers[at] = [headers[at][0], replaced(header)];
+  return bytes;
 }
 
 /** Returns the error instead of throwing it if the data does not match. */
@@ -133,23 +169,26 @@ function strictText(bytes: Uint8Array, isKey: boolean): string {
 }
 
 export class RegistrySchemas implements ImportSchemas {
-  private readonly schemas = new LRUCache<string, { schema: RegisteredSchema | null }>({
-    max: CACHED_MAX,
-  });
+  private readonly matcher: SchemaMatcher;
   private readonly verdicts = new LRUCache<string, SchemaVerdict>({ max: CACHED_MAX });
-  private readonly checked = new LRUCache<string, true>({ max: CACHED_MAX });
-  private guessedIds = 0;
+  private readonly guessedIds = { key: new Set<string>(), value: new Set<string>() };
+  /** Once it is set, no more guesses are checked, because each could wait for the same outage. */
+  private isRegistryUnreadable = false;
 
-  constructor(private readonly options: RegistrySchemasOptions) {}
+  constructor(private readonly options: RegistrySchemasOptions) {
+    this.matcher = new SchemaMatcher(options.registry, options.serdes, options.topic);
+  }
 
   async serialize(record: FileRecord, warn: (message: string) => void): Promise<SerializedRecord> {
+    const { topic } = record;
     const headers: RecordHeader[] = [];
     for (const [name, content] of record.headers) {
       const isBytes = content === null || content instanceof Uint8Array;
-      headers.push([name, isBytes ? content : await this.fromFile(content, false, [], warn)]);
+      const part = { isKey: false, topic, headers: [], warn };
+      headers.push([name, isBytes ? content : await this.fromJson(content, part)]);
     }
-    const key = await this.part(record, true, headers, warn);
-    const value = await this.part(record, false, headers, warn);
+    const key = await this.part(record, { isKey: true, topic, headers, warn });
+    const value = await this.part(record, { isKey: false, topic, headers, warn });
     return { key, value, headers };
   }
 
@@ -161,33 +200,31 @@ export class RegistrySchemas implements ImportSchemas {
     return await serdes.decode(payload, topic, part === "key", headers, { logicalTypes: true });
   }
 
-  /** Updates the schema header in `headers` if necessary. */
-  private async part(
-    record: FileRecord,
-    isKey: boolean,
-    headers: RecordHeader[],
-    warn: (message: string) => void,
-  ): Promise<Uint8Array | null> {
+  private part(record: FileRecord, part: Part): Uint8Array | Promise<Uint8Array> | null {
+    const { isKey } = part;
     const content = record[partName(isKey)];
     const source = isKey ? record.keySource : record.valueSource;
     if (content === null) return null;
     const { schema } = this.options[partName(isKey)];
     if (schema !== undefined) {
       const columns = isKey ? undefined : record.untypedColumns;
-      return this.encodeWithChosenSchema(schema, source ?? content, columns, isKey, headers, warn);
+      return this.encodeWithChosenSchema(schema, source ?? content, columns, part);
     }
-    if (!(content instanceof Uint8Array)) return await this.fromFile(content, isKey, headers, warn);
-    await this.checkBytes(content, source, isKey, headers, warn);
-    return content;
+    if (!(content instanceof Uint8Array)) return this.fromJson(content, part);
+    const marked = readSchemaMark(content, isKey, part.headers);
+    if (marked === null) return content;
+    // The IDs differ if the user has edited the schema header.
+    const isExported = source !== undefined &&
+      ("guid" in marked.mark || marked.mark.id === source.schemaId);
+    if (isExported) return this.fromOriginal(content, marked, source, part);
+    return this.checkBytes(marked, part).then(() => content);
   }
 
   private encodeWithChosenSchema(
     schema: RegisteredSchema,
     content: Uint8Array | SchemaContent,
     untypedColumns: ReadonlySet<string> | undefined,
-    isKey: boolean,
-    headers: RecordHeader[],
-    warn: (message: string) => void,
+    { isKey, headers, warn }: Part,
   ): Uint8Array {
     const isText = content instanceof Uint8Array;
     const json = isText ? strictText(content, isKey) : content.json;
@@ -211,26 +248,59 @@ export class RegistrySchemas implements ImportSchemas {
     throw new RejectedRecordError(payload.message);
   }
 
-  private async fromFile(
-    content: SchemaContent,
-    isKey: boolean,
-    headers: RecordHeader[],
-    warn: (message: string) => void,
+  /** Keeps the exported data, and gives it the ID of a schema that reads it in the same way. */
+  private async fromOriginal(
+    bytes: Uint8Array,
+    marked: MarkedPayload,
+    source: SchemaContent,
+    part: Part,
   ): Promise<Uint8Array> {
-    const { schemaId } = content;
-    const schema = await this.schemaById(schemaId, isKey, content.subject);
-    if (schema === null) {
-      throw new RejectedRecordError(`Schema ${schemaId} is not in the registry; register it first`);
-    }
-    this.compare(schema, content, warn);
-    const marked = readSchemaMark(EMPTY, isKey, decodeHeaderNames(headers));
-    const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
-    const encode: Encode = (json, options) =>
-      this.encode(schema, json, { ...options, message }, isKey, headers, marked !== null);
-    const payload = encodeExported(content, encode, warn);
-    if (payload instanceof Uint8Array) return payload;
+    const candidates = await this.matcher.candidates(source, part, marked.mark);
+    const schema = await candidates.find((schema) =>
+      candidates.isIdentical || readsAsExported(schema, marked.data, source)
+    );
+    if (schema === null) throw this.mismatch(source, part);
+    return withSchemaId(bytes, marked, schema, part);
+  }
+
+  /** Serializes JSON that was edited, written by hand, or exported without its bytes. */
+  private async fromJson(content: SchemaContent, part: Part): Promise<Uint8Array> {
+    const { isKey, headers, warn } = part;
+    const marked = readSchemaMark(EMPTY, isKey, headers);
+    const candidates = await this.matcher.candidates(content, part, marked?.mark);
+    const problems: string[] = [];
+    let payload: Uint8Array | undefined;
+    await candidates.find((schema) => {
+      const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
+      const encode: Encode = (json, options) =>
+        this.encode(schema, json, { ...options, message }, isKey, headers, marked !== null);
+      const result = encodeExported(content, encode, warn);
+      if (result instanceof Uint8Array) payload = result;
+      else problems.push(`does not match schema ${schema.id}: ${result.message}`);
+      return payload !== undefined;
+    });
+    if (payload !== undefined) return payload;
+    if (!candidates.isExpected) throw this.mismatch(content, part);
     throw new RejectedRecordError(
-      `The ${partName(isKey)} does not match schema ${schemaId}: ${payload.message}`,
+      problems.length === 0
+        ? `Schema ${content.schemaId} is not in the registry; register it first`
+        : `The ${partName(isKey)} ${problems[0]}`,
+    );
+  }
+
+  private mismatch({ schemaId, fingerprint }: SchemaContent, { isKey }: Part): SchemaMismatchError {
+    const { schemaOption } = this.options[partName(isKey)];
+    const remedies = [
+      `Register that schema under the subject ${this.matcher.subjectOf(isKey)}`,
+      ...schemaOption === undefined ? [] : [`choose a schema for the data with ${schemaOption}`],
+      // A fingerprint recognizes the schema under any subject, and whether or not the data is valid.
+      ...fingerprint === undefined ? ["export the records again with this version"] : [],
+    ];
+    return new SchemaMismatchError(
+      `The ${
+        partName(isKey)
+      } was exported with schema ID ${schemaId}, and no matching schema was ` +
+        `found in this cluster's registry. ${remedies.join(", or ")}.`,
     );
   }
 
@@ -280,65 +350,34 @@ export class RegistrySchemas implements ImportSchemas {
     return payload;
   }
 
-  private async schemaById(
-    id: number,
-    isKey: boolean,
-    subject = `${this.options.topic}-${partName(isKey)}`,
-  ): Promise<RegisteredSchema | null> {
-    const key = `${id} ${subject}`;
-    const cached = this.schemas.get(key);
-    if (cached !== undefined) return cached.schema;
-    const schema = await this.options.serdes.schemaById(id, subject);
-    this.schemas.set(key, { schema });
-    return schema;
-  }
-
-  private compare(
-    { id, subject, type }: RegisteredSchema,
-    source: SchemaContent,
-    warn: (message: string) => void,
-  ): void {
-    if ((source.subject ?? subject) === subject && (source.schemaType ?? type) === type) return;
-    warn(
-      `Schema ${id} is ${source.schemaType ?? type} of subject ${source.subject ?? subject} in ` +
-        `the file, but ${type} of subject ${subject} in this cluster's registry. Consumers may ` +
-        "misread these records",
-    );
-  }
-
-  private async checkBytes(
-    bytes: Uint8Array,
-    source: SchemaContent | undefined,
-    isKey: boolean,
-    headers: readonly RecordHeader[],
-    warn: (message: string) => void,
-  ): Promise<void> {
-    const mark = readSchemaMark(bytes, isKey, decodeHeaderNames(headers))?.mark;
+  /**
+   * Bytes that the file does not describe may be any binary data, so they are written unchanged. They are
+   * refused only if they are data of the topic's subject, and their ID would make consumers misread them.
+   */
+  private async checkBytes({ mark, data }: MarkedPayload, { isKey, warn }: Part): Promise<void> {
+    const guessedIds = this.guessedIds[partName(isKey)];
+    if (this.isRegistryUnreadable || guessedIds.size >= GUESSED_IDS_MAX) return;
     // Small big-endian integers look like the ID 0, which no schema has.
-    if (mark === undefined || ("id" in mark && mark.id === 0)) return;
+    if ("id" in mark && mark.id === 0) return;
     const name = "id" in mark ? `ID ${mark.id}` : `GUID ${mark.guid}`;
-    const key = `${name} ${source?.subject} ${source?.schemaType} ${source === undefined}`;
-    if (this.checked.has(key)) return;
-    const isGuess = source === undefined && "id" in mark;
-    if (isGuess && this.guessedIds++ >= GUESSED_IDS_MAX) return;
-    this.checked.set(key, true);
-    const messagePrefix = `A ${partName(isKey)} ${
-      isGuess ? "appears to carry" : "carries"
-    } schema ${name}`;
+    if (guessedIds.has(name)) return;
+    guessedIds.add(name);
     try {
-      const schema = "id" in mark
-        ? await this.schemaById(mark.id, isKey, source?.subject)
-        : await this.options.serdes.schemaByGuid(mark.guid);
-      if (schema === null) {
-        warn(
-          `${messagePrefix}, which is not in this cluster's registry. Consumers cannot deserialize it`,
-        );
-      } else if (source !== undefined && "id" in mark) this.compare(schema, source, warn);
+      if (!await this.matcher.wouldBeMisread({ mark, data }, isKey)) return;
     } catch (error) {
-      // The bytes can be written without the registry.
       if (!(error instanceof RegistryError)) throw error;
-      warn(`${messagePrefix}, which could not be checked: ${error.message}`);
+      this.isRegistryUnreadable = true;
+      return warn(`Data that may start with a schema ID was not checked: ${error.message}`);
     }
+    throw new SchemaMismatchError(
+      `The ${
+        partName(isKey)
+      } has schema ${name}, but in this cluster's registry, that is not its ` +
+        `schema in the subject ${
+          this.matcher.subjectOf(isKey)
+        }. Create the file with "takhin export", ` +
+        'which describes the schemas, or copy the schemas and their IDs with "takhin schema import".',
+    );
   }
 
   async validate(record: SerializedRecord, validation: SchemaValidation): Promise<void> {
@@ -347,7 +386,7 @@ export class RegistrySchemas implements ImportSchemas {
       const bytes = record[partName(isKey)];
       const strategy = validation[partName(isKey)] as SubjectNameStrategy | null;
       if (bytes === null || strategy === null) continue;
-      const marked = readSchemaMark(bytes, isKey, decodeHeaderNames(record.headers));
+      const marked = readSchemaMark(bytes, isKey, record.headers);
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
         await registry.read((view) => validateSchemaUse(view, marked, { topic, isKey, strategy }));

@@ -75,7 +75,7 @@ export type SchemaSelector =
   };
 
 /** Returns the subject under the default `TopicNameStrategy`. */
-function subjectOfTopic(topic: string, isKey: boolean): string {
+export function subjectOfTopic(topic: string, isKey: boolean): string {
   return `${topic}-${isKey ? "key" : "value"}`;
 }
 

@@ -5,21 +5,29 @@ import type { CompressionId } from "../../../protocol/records/compression/compre
 import { BatchWriter } from "../../producer/batch_writer.ts";
 import { partitionName } from "../../admin/group_offsets.ts";
 import type { ClusterClient } from "../../cluster.ts";
-import { partitionForKey } from "../../producer/partitioner.ts";
 import { estimateRecordSize } from "../../producer/producer.ts";
 import { ProducerIdentity } from "../../producer/producer_identity.ts";
 import { TopicRecreatedError } from "../../producer/send_ticket.ts";
 import { fingerprint, ImportLedger, MISSING_RANGES_MAX } from "./ledger.ts";
+import { lookAhead } from "./lookahead.ts";
+import { Placement } from "./placement.ts";
 import { PREVIEW_RECORDS_MAX, previewRecord } from "./preview.ts";
 import { type ImportProblem, ImportReport } from "./report.ts";
 import { type ImportTarget, requireSameTopic, TopicRules } from "./target.ts";
 import { ResumeError } from "./resume_token.ts";
-import { type ImportSchemas, RejectedRecordError, type SerializedRecord } from "./types.ts";
+import { AgeLimit, SizeLimit } from "./retention.ts";
+import { topicPartitioner } from "./topic_partitioner.ts";
+import {
+  ImportRefusedError,
+  type ImportSchemas,
+  type OptionSpellings,
+  RecordsExpiredError,
+  RejectedRecordError,
+  SchemaMismatchError,
+  type SerializedRecord,
+} from "./types.ts";
 import { ImportWriter, type QueuedRecord } from "./writer.ts";
 import type { FileContent, FileRecord, ReadItem, RecordItem } from "../types.ts";
-
-/** This many consecutive records without a key share a partition. Resuming relies on a fixed choice. */
-const KEYLESS_RUN_RECORDS = 1_000;
 
 /**
  * Larger records are checked against the topic's limit before they are sent. A broker closes the connection if a
@@ -27,14 +35,13 @@ const KEYLESS_RUN_RECORDS = 1_000;
  */
 const UNCHECKED_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Newer records are not checked against retention, so that live input needs no DescribeConfigs request. */
-const UNCHECKED_AGE_MS_MAX = 60_000;
-
 const SCHEMA_PREFIX_BYTES = 5;
 const UNDERSCORE = 0x5f;
 
 export interface ImportOptions {
   readonly cluster: ClusterClient;
+  /** Reads the topic's configs and samples its keys (default: `cluster`). */
+  readonly inspector?: ClusterClient;
   readonly topic: string;
   readonly target: ImportTarget;
   /** Parses the input, usually with `readRecordFile`. */
@@ -44,21 +51,24 @@ export interface ImportOptions {
   /** Set if `ImportSchemas` must see every record, because the user chose a schema. */
   readonly serializesAll?: boolean;
   readonly dryRun?: boolean;
-  /** Whether a dry run checks the records against the topic's configs (default: true). */
+  /** Whether a dry run finds the records that the broker would reject (default: true). */
   readonly predictsRejections?: boolean;
+  /** When a dry run of this file started. Ages count until then, so that the import agrees with it. */
+  readonly checkedAtMs?: number;
   /** The input is only the start of a file. Only for a dry run. */
   readonly isPrefix?: boolean;
   readonly resumeToken?: string;
   /** The partition of all records. It overrides `keepPartitions`. */
   readonly partition?: number;
+  /** Whether the file's partitions are kept or discarded (default: `Placement` chooses). */
   readonly keepPartitions?: boolean;
   readonly compression?: CompressionId;
-  /** Whether writing continues if the topic is deleted and created again, as in Kafka's producers (default: false). */
-  readonly followsRecreatedTopic?: boolean;
-  /** How messages spell the option that discards timestamps. */
-  readonly discardTimestampsName?: string;
-  /** How messages spell the option that keeps partitions. */
-  readonly keepPartitionsName?: string;
+  /**
+   * Set if the input is a stream of any length. As with Kafka's producers, writing then continues in a
+   * re-created topic, and retention may delete the earlier records meanwhile.
+   */
+  readonly isProducer?: boolean;
+  readonly optionNames: OptionSpellings;
   readonly clock: Clock;
   readonly scheduler: Pick<Scheduler, "yieldIfDue">;
   readonly onRejected?: (problem: ImportProblem) => void;
@@ -86,31 +96,38 @@ export class RecordImport {
   readonly report = new ImportReport();
   private readonly stopped = new AbortController();
   private readonly ledger: ImportLedger;
+  private readonly placement: Placement;
   private writer: ImportWriter | null = null;
   /** Set in a dry run that predicts rejections. */
   private rules: TopicRules | null = null;
   private loadedRules: Promise<TopicRules | null> | null = null;
-  /** A record older than this needs a check against retention. */
-  private checkedAgeMs = UNCHECKED_AGE_MS_MAX;
+  private ageLimit: AgeLimit | null = null;
+  private sizeLimit: SizeLimit | null = null;
   private schemas: ImportSchemas | null = null;
   private lastOrdinal = 0;
-  private hasMovedKey = false;
 
   /** Throws `ResumeError`. */
   constructor(private readonly options: ImportOptions) {
-    const { target, partition, keepPartitions = false, resumeToken } = options;
-    const partitioning = String(partition ?? keepPartitions);
-    this.ledger = new ImportLedger({ ...target, partitioning }, resumeToken);
+    const { target, partition, resumeToken } = options;
+    this.ledger = new ImportLedger(target, resumeToken);
+    this.placement = new Placement({ ...options, partitionCount: target.partitionCount });
+    if (this.placement.isAutomatic) return;
+    this.ledger.setPartitioning(partition ?? this.placement.partitioning);
+  }
+
+  private get inspector(): ClusterClient {
+    return this.options.inspector ?? this.options.cluster;
   }
 
   /** A resume token for the windows that are complete so far. Later records may be in the topic already. */
   checkpoint(): string | null {
-    return this.options.dryRun || this.hasLostTopic ? null : this.ledger.token();
+    return this.options.dryRun || this.hasLostRecords ? null : this.ledger.token();
   }
 
-  /** If so, the ledger and the unconfirmed records describe a deleted topic. */
-  private get hasLostTopic(): boolean {
-    return this.stopped.signal.reason instanceof TopicRecreatedError;
+  /** If so, the ledger and the unconfirmed records describe records that were deleted. */
+  private get hasLostRecords(): boolean {
+    const { reason } = this.stopped.signal;
+    return reason instanceof TopicRecreatedError || reason instanceof RecordsExpiredError;
   }
 
   /** Makes `run` reject with `reason` once the outcome of the batches in flight is known. */
@@ -134,10 +151,10 @@ export class RecordImport {
       failure = { error };
       const isVerified = !(error instanceof ResumeError) &&
         this.lastOrdinal >= this.ledger.resumedThrough;
-      if (!isVerified) this.writer?.discard();
+      if (!isVerified || error instanceof ImportRefusedError) this.writer?.discard();
     }
     await this.writer?.close();
-    if (failure === null && !signal.aborted) await Promise.race([this.confirmTopic(), stopped]);
+    if (failure === null && !signal.aborted) await Promise.race([this.confirmRecords(), stopped]);
     // A failed write matters more than a file error, because records before that line are missing too.
     if (signal.aborted) failure = { error: signal.reason };
     this.finish(failure !== null);
@@ -147,18 +164,12 @@ export class RecordImport {
   private async prepare(): Promise<void> {
     const { cluster, topic, dryRun, compression, clock, scheduler, onProgress } = this.options;
     const { report, ledger } = this;
-    if (dryRun) {
-      if (this.options.predictsRejections === false) return;
-      this.rules = await this.loadRules();
-      if (this.rules !== null) return;
-      const message = "The records were not checked against the topic's configs, because that " +
-        "requires the DescribeConfigs permission";
-      return report.warn("configsUnknown", null, message);
-    }
+    if (!this.options.isProducer) await this.prepareLimits();
+    if (dryRun) return;
     const identity = await ProducerIdentity.create(cluster);
-    const { target, followsRecreatedTopic } = this.options;
+    const { target, isProducer } = this.options;
     const checkTopicId = (topicId: string) => {
-      if (!followsRecreatedTopic) requireSameTopic(topic, target, topicId);
+      if (!isProducer) requireSameTopic(topic, target, topicId);
     };
     this.writer = new ImportWriter({
       ledger,
@@ -179,17 +190,30 @@ export class RecordImport {
     });
   }
 
+  private async prepareLimits(): Promise<void> {
+    const { dryRun, predictsRejections = true } = this.options;
+    const rules = await this.loadRules();
+    if (rules === null) {
+      const message = "The records were not checked against the topic's configs, such as " +
+        "retention.bytes, because that requires the DescribeConfigs permission";
+      return this.report.warn("configsUnknown", null, message);
+    }
+    if (dryRun && predictsRejections) this.rules = rules;
+    if (rules.retentionBytes < Infinity) this.sizeLimit = new SizeLimit({ ...this.options, rules });
+  }
+
   /**
-   * Stops the import unless its topic still exists. Before Produce v13, a broker accepts writes to a re-created
-   * topic without an error.
+   * Stops the import unless its topic still exists and retains its records. Before Produce v13, a broker
+   * accepts writes to a re-created topic without an error.
    */
-  private async confirmTopic(): Promise<void> {
-    const { cluster, topic, target, followsRecreatedTopic } = this.options;
-    if (followsRecreatedTopic || this.report.written === 0) return;
+  private async confirmRecords(): Promise<void> {
+    const { cluster, topic, target, clock, isProducer } = this.options;
+    if (isProducer || this.report.written === 0) return;
     cluster.invalidateTopic(topic);
     try {
       const { topicId } = await cluster.withRetries(() => cluster.topic(topic));
       requireSameTopic(topic, target, topicId);
+      this.ageLimit?.checkAtEnd(clock.now());
     } catch (error) {
       this.stopped.abort(error);
     }
@@ -197,7 +221,7 @@ export class RecordImport {
 
   private finish(hasFailed: boolean): void {
     const { report, ledger } = this;
-    if (this.hasLostTopic) return;
+    if (this.hasLostRecords) return;
     report.unconfirmed = this.writer?.unconfirmed ?? [];
     if (hasFailed || report.rejected > 0) report.resumeToken = this.checkpoint();
     if (ledger.untrackedFrom === null) return;
@@ -225,7 +249,7 @@ export class RecordImport {
   private async readAll(input: AsyncIterable<Uint8Array>): Promise<void> {
     const { read, scheduler } = this.options;
     try {
-      for await (const item of read(this.chunksOf(input))) {
+      for await (const item of await this.choosePartitioning(read(this.chunksOf(input)))) {
         this.stopped.signal.throwIfAborted();
         const busy = this.handle(item);
         if (busy !== undefined) await busy;
@@ -237,6 +261,27 @@ export class RecordImport {
       throw error;
     }
     this.ledger.verifyEnd(this.lastOrdinal);
+  }
+
+  /** Inspects the first items, and resolves to all of them. */
+  private async choosePartitioning(
+    items: AsyncIterable<ReadItem>,
+  ): Promise<AsyncIterable<ReadItem>> {
+    const { placement, ledger, report, options: { topic, target, clock } } = this;
+    if (!placement.isAutomatic) return items;
+    const hasChoice = target.partitionCount > 1;
+    return await lookAhead(items, {
+      clock,
+      bytesRead: () => report.bytesRead,
+      inspect: (item) => !hasChoice || (item.type === "record" && placement.inspect(item.record)),
+      onInspected: async () => {
+        await placement.choose(() =>
+          topicPartitioner(this.inspector, topic, target.partitionCount)
+        );
+        placement.resume(ledger.earlierPartitioning ?? placement.partitioning);
+        ledger.setPartitioning(placement.partitioning);
+      },
+    });
   }
 
   private handle(item: ReadItem): Promise<void> | undefined {
@@ -253,8 +298,9 @@ export class RecordImport {
     this.lastOrdinal = item.ordinal;
     if (item.type === "skipped") report.skipped++;
     else if (item.type === "rejected") this.rejectInvalid(item);
-    else if (ledger.isWritten(item.ordinal)) this.skipWritten(item.ordinal);
-    else return this.importRecord(item);
+    else if (this.sizeLimit === null && ledger.isWritten(item.ordinal)) {
+      this.skipWritten(item.ordinal);
+    } else return this.importRecord(item);
   }
 
   private skipWritten(ordinal: number): void {
@@ -272,8 +318,9 @@ export class RecordImport {
     this.options.onRejected?.(problem);
   }
 
-  private async importRecord({ line, ordinal, record: source }: RecordItem): Promise<void> {
-    const { report, options: { clock, openSchemas, serializesAll } } = this;
+  private async importRecord(item: RecordItem): Promise<void> {
+    const { line, ordinal, record: source } = item;
+    const { report, options: { clock, openSchemas, serializesAll, checkedAtMs } } = this;
     let serialized = source as SerializedRecord;
     let partition: number;
     try {
@@ -282,15 +329,15 @@ export class RecordImport {
         const warn = (message: string) => report.warn("schema", line, message);
         serialized = await this.schemas.serialize(source, warn);
       }
-      partition = this.partitionOf(source, serialized, ordinal);
+      partition = this.placement.partitionOf(item, serialized.key);
       if (estimateRecordSize(serialized) > UNCHECKED_BYTES_MAX) {
         await this.checkSize(serialized, partition);
       }
     } catch (error) {
+      if (error instanceof SchemaMismatchError) throw new ImportRefusedError(line, error.message);
       if (!(error instanceof RejectedRecordError)) throw error;
       return this.rejectInvalid({ line, ordinal, message: error.message, options: error.options });
     }
-    if (this.ledger.isWritten(ordinal, partition)) return this.skipWritten(ordinal);
     const { key, value, headers } = serialized;
     const nowMs = Math.round(clock.now());
     const timestamp = source.timestamp ?? nowMs;
@@ -302,14 +349,17 @@ export class RecordImport {
       line,
       ordinal,
       partition,
-      fingerprint: fingerprint(source),
+      fingerprint: this.writer === null ? 0 : fingerprint(source),
       state: "queued" as const,
     };
-    if (this.rules !== null && !await this.checkTopicRules(this.rules, record)) return;
-    if (timestamp >= 0 && nowMs - timestamp > this.checkedAgeMs) {
-      await this.checkRetention(line, nowMs - timestamp);
+    // The records of earlier attempts count too, because this one could make retention delete them.
+    this.sizeLimit?.add(line, partition, record);
+    if (this.ledger.isWritten(ordinal, partition)) return this.skipWritten(ordinal);
+    if (source.timestamp !== undefined) {
+      this.ageLimit ??= new AgeLimit({ ...this.options, rules: await this.loadRules() });
+      this.ageLimit.check(line, timestamp, checkedAtMs ?? nowMs);
     }
-    if (key !== null) this.checkPartition(line, source.partition, partition);
+    if (this.rules !== null && !await this.checkTopicRules(this.rules, record)) return;
     report.records++;
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
@@ -329,34 +379,8 @@ export class RecordImport {
   }
 
   private loadRules(): Promise<TopicRules | null> {
-    const { cluster, topic } = this.options;
-    return this.loadedRules ??= cluster.withRetries(() => TopicRules.load(cluster, topic));
-  }
-
-  /** Warns about the first record that retention may delete as soon as it is written. */
-  private async checkRetention(line: number, ageMs: number): Promise<void> {
-    const retentionMs = (await this.loadRules())?.retentionMs ?? Infinity;
-    this.checkedAgeMs = ageMs > retentionMs ? Infinity : retentionMs;
-    if (ageMs <= retentionMs) return;
-    const { discardTimestampsName = "takhin import --discard-timestamps" } = this.options;
-    const message = `The timestamp is older than the topic's retention.ms (${retentionMs}), so ` +
-      "the broker may delete such records right after the import. Increase retention.ms, or use " +
-      discardTimestampsName;
-    this.report.warn("retention", line, message);
-  }
-
-  /** Warns about the first key that the partitioner moves away from its partition in the file. */
-  private checkPartition(line: number, original: number | undefined, chosen: number): void {
-    if (this.hasMovedKey || original === undefined || original === chosen) return;
-    const { partition, keepPartitionsName = "takhin import --keep-partitions" } = this.options;
-    if (partition !== undefined) return;
-    this.hasMovedKey = true;
-    const message =
-      `The key moves from partition ${original} in the file to partition ${chosen}, and others may move too. ` +
-      "Either the partition count differs, or the original producer does not use murmur2 " +
-      "(librdkafka's default is CRC32), and its later updates and tombstones would miss these " +
-      `records. To keep the file's partitions, use ${keepPartitionsName}`;
-    this.report.warn("partitions", line, message);
+    const { inspector, options: { topic } } = this;
+    return this.loadedRules ??= inspector.withRetries(() => TopicRules.load(inspector, topic));
   }
 
   /** Predicts the broker's verdict in a dry run. */
@@ -380,18 +404,5 @@ export class RecordImport {
       this.reject({ line, ordinal, message: error.message, options: error.options });
       return false;
     }
-  }
-
-  /** Throws `RejectedRecordError`. */
-  private partitionOf(source: FileRecord, { key }: SerializedRecord, ordinal: number): number {
-    const { topic, target: { partitionCount }, partition, keepPartitions } = this.options;
-    const chosen = partition ?? (keepPartitions ? source.partition : undefined);
-    if (chosen === undefined) {
-      if (key !== null) return partitionForKey(key, partitionCount);
-      return Math.floor((ordinal - 1) / KEYLESS_RUN_RECORDS) % partitionCount;
-    }
-    if (chosen < partitionCount) return chosen;
-    const message = `${topic} has partitions 0 to ${partitionCount - 1}, not ${chosen}`;
-    throw new RejectedRecordError(message, ["keepPartitions"]);
   }
 }

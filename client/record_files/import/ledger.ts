@@ -5,13 +5,13 @@
 import { crc32c } from "../../../lib/crypto/crc32c.ts";
 import {
   type Anchor,
-  type Checkpoint,
   formatToken,
   parseToken,
   type Range,
   ResumeError,
   type WatermarkRun,
 } from "./resume_token.ts";
+import { type Partitioning, PARTITIONINGS } from "./placement.ts";
 import type { FileContent, FileRecord, Position } from "../types.ts";
 
 /** The maximum number of separate runs of rejected records in a token. Each takes about 10 characters. */
@@ -25,8 +25,6 @@ const encoder = new TextEncoder();
 export interface LedgerTarget {
   readonly topicId: string;
   readonly partitionCount: number;
-  /** Describes how partitions are chosen. */
-  readonly partitioning: string;
 }
 
 /** A record that was handed to the writer. */
@@ -68,11 +66,13 @@ function fileChanged(where: string): ResumeError {
 }
 
 export class ImportLedger {
-  private readonly identity: Pick<Checkpoint, "topic" | "partitioning">;
+  private readonly topicChecksum: number;
+  private partitioningChecksum = 0;
   private done = 0;
   private written = 0;
   private readonly writtenEarlier: number = 0;
   private readonly watermarks: Float64Array;
+  private readonly hasWatermarks: boolean = false;
   private readonly missing: Range[] = [];
   private untracked = 0;
   private anchors = new Map<number, number>();
@@ -80,26 +80,16 @@ export class ImportLedger {
   readonly resumedThrough: number = 0;
 
   /** Throws `ResumeError`. */
-  constructor({ topicId, partitionCount, partitioning }: LedgerTarget, token?: string) {
-    this.identity = {
-      topic: checksum(topicId),
-      partitioning: checksum(`${partitionCount} ${partitioning}`),
-    };
+  constructor({ topicId, partitionCount }: LedgerTarget, token?: string) {
+    this.topicChecksum = checksum(topicId);
     this.watermarks = new Float64Array(partitionCount);
     if (token === undefined) return;
     const checkpoint = parseToken(token);
-    if (checkpoint.topic !== this.identity.topic) {
+    if (checkpoint.topic !== this.topicChecksum) {
       throw new ResumeError("The resume token belongs to another topic, or to a deleted one");
     }
-    // Without watermarks, partitions do not matter, so the user can add the partitions that the file needs.
-    if (
-      checkpoint.watermarks.length > 0 && checkpoint.partitioning !== this.identity.partitioning
-    ) {
-      throw new ResumeError(
-        "The resume token requires the same partition count and partition options as the " +
-          "interrupted import",
-      );
-    }
+    this.partitioningChecksum = checkpoint.partitioning;
+    this.hasWatermarks = checkpoint.watermarks.length > 0;
     let start = 0;
     for (const [end, ordinal] of checkpoint.watermarks) {
       this.watermarks.fill(ordinal, start, end);
@@ -111,6 +101,31 @@ export class ImportLedger {
     this.untracked = checkpoint.untrackedFrom;
     this.anchors = new Map(checkpoint.anchors);
     this.resumedThrough = checkpoint.anchors.at(-1)?.[0] ?? 0;
+  }
+
+  private checksumOf(partitioning: Partitioning | number): number {
+    return checksum(`${this.watermarks.length} ${partitioning}`);
+  }
+
+  /** Undefined unless an earlier attempt wrote records, and the topic has the same partition count. */
+  get earlierPartitioning(): Partitioning | undefined {
+    if (this.writtenEarlier === 0) return undefined;
+    return PARTITIONINGS.find((each) => this.checksumOf(each) === this.partitioningChecksum);
+  }
+
+  /** Call it before the first record. A number is the partition of all records. Throws `ResumeError`. */
+  setPartitioning(partitioning: Partitioning | number): void {
+    const sum = this.checksumOf(partitioning);
+    // Other options would send the rest of a key's records to another partition. Without watermarks,
+    // the count may change, so that the user can add the partitions that the file needs.
+    const isFixed = this.hasWatermarks || this.earlierPartitioning !== undefined;
+    if (isFixed && sum !== this.partitioningChecksum) {
+      throw new ResumeError(
+        "The resume token requires the same partition count and partition options as the " +
+          "interrupted import. To change them, import the whole file into an empty topic",
+      );
+    }
+    this.partitioningChecksum = sum;
   }
 
   /** The first rejected record that resuming will not retry, or null. */
@@ -240,7 +255,8 @@ export class ImportLedger {
     }
     const anchors: Anchor[] = [...this.anchors];
     return formatToken({
-      ...this.identity,
+      topic: this.topicChecksum,
+      partitioning: this.partitioningChecksum,
       done,
       written: this.written,
       watermarks: watermarks.some(([, ordinal]) => ordinal > 0) ? watermarks : [],

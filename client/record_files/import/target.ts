@@ -1,8 +1,12 @@
-/** The topic of an import: its partitions, and the checks by which a dry run predicts the broker's rejections. */
+/** The topic of an import: its partitions, its limits, and the rejections that they predict. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import { NO_TIMESTAMP } from "../../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
-import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
+import {
+  Compression,
+  type CompressionId,
+  compressionId,
+} from "../../../protocol/records/compression/codecs.ts";
 import type { ClusterClient } from "../../cluster.ts";
 import { estimateRecordSize } from "../../producer/producer.ts";
 import { TopicRecreatedError } from "../../producer/send_ticket.ts";
@@ -45,12 +49,22 @@ export async function requireWriteAccess(cluster: ClusterClient, topic: string):
   }
 }
 
+/** An upper bound for the size of an uncompressed batch with only this record. */
+export function batchBytesMax(record: RecordInput): number {
+  const headerBytes = (record.headers?.length ?? 0) * HEADER_OVERHEAD_BYTES_MAX;
+  return estimateRecordSize(record) + BATCH_OVERHEAD_BYTES_MAX + headerBytes;
+}
+
 export class TopicRules {
   readonly validation: SchemaValidation;
   private readonly isCompacted: boolean;
   readonly bytesMax: number;
   /** The age of a record's own timestamp at which retention may delete it; Infinity if it never does. */
   readonly retentionMs: number;
+  /** The size of a partition at which retention may delete records; Infinity if it never does. */
+  readonly retentionBytes: number;
+  /** The codec of stored batches, or undefined if they keep that of their producer. */
+  readonly compression: CompressionId | undefined;
   /** Null if the broker sets the timestamps. */
   private readonly timestampLimits: readonly [beforeMs: number, afterMs: number] | null;
 
@@ -66,9 +80,13 @@ export class TopicRules {
     this.timestampLimits = configs.get("message.timestamp.type") === "LogAppendTime"
       ? null
       : [limit("message.timestamp.before.max.ms"), limit("message.timestamp.after.max.ms")];
-    const expires = this.timestampLimits !== null && limit("retention.ms") >= 0 &&
-      configs.get("cleanup.policy")?.includes("delete");
-    this.retentionMs = expires ? limit("retention.ms") : Infinity;
+    // In a tiered topic, these limits cover both tiers. Local retention deletes no record.
+    const deletes = configs.get("cleanup.policy")?.includes("delete");
+    const retention = (name: string) => deletes && limit(name) >= 0 ? limit(name) : Infinity;
+    this.retentionMs = this.timestampLimits === null ? Infinity : retention("retention.ms");
+    this.retentionBytes = retention("retention.bytes");
+    const codec = configs.get("compression.type") ?? "producer";
+    this.compression = codec === "uncompressed" ? Compression.NONE : compressionId(codec);
   }
 
   /** Returns null if the principal may not describe the topic's configs. */
@@ -104,9 +122,7 @@ export class TopicRules {
 
   /** Throws `RejectedRecordError` if the record exceeds `max.message.bytes`. */
   checkSize(record: RecordInput, log: string, compression?: CompressionId): void {
-    const { headers = [] } = record;
-    const overhead = BATCH_OVERHEAD_BYTES_MAX + headers.length * HEADER_OVERHEAD_BYTES_MAX;
-    if (estimateRecordSize(record) + overhead <= this.bytesMax) return;
+    if (batchBytesMax(record) <= this.bytesMax) return;
     const { length } = buildBatch([record], { compression });
     if (length <= this.bytesMax) return;
     throw new RejectedRecordError(

@@ -3,6 +3,7 @@ import { encodeNumber, isNumberType } from "../../../lib/text/binary_numbers.ts"
 import { JsonSource, JsonSyntaxError } from "../../../lib/text/json_source.ts";
 import { OriginalError, parseOriginal, type ReadableContent } from "../original.ts";
 import { excerpt, RecordProblem } from "./context.ts";
+import type { RecordOrigin } from "./metadata.ts";
 import type { FileContent, FileRecord, SchemaContent } from "../types.ts";
 
 const SCHEMA_ID_MAX = 0x7fffffff;
@@ -20,6 +21,7 @@ export interface EncodedContent {
   readonly message?: string;
   readonly subject?: string;
   readonly schemaType?: string;
+  readonly fingerprint?: string;
   readonly original?: string;
 }
 
@@ -38,7 +40,7 @@ export function fileRecord(
   value: DecodedContent,
   headers: FileRecord["headers"],
   timestamp: number | undefined,
-  partition: number | undefined,
+  { partition, topic, partitionCount }: RecordOrigin,
 ): FileRecord {
   let record: FileRecord = {
     key: fileContent(key),
@@ -46,6 +48,8 @@ export function fileRecord(
     headers,
     timestamp,
     partition,
+    topic,
+    partitionCount,
   };
   if (key !== null && "source" in key) record = { ...record, keySource: key.source };
   if (value !== null && "source" in value) record = { ...record, valueSource: value.source };
@@ -125,13 +129,14 @@ function parseSchemaId(text: string, subject: string): number {
 }
 
 function schemaContent(content: EncodedContent, schemaId: number): SchemaContent {
-  const { data: json, message, subject, schemaType } = content;
+  const { data: json, message, subject, schemaType, fingerprint } = content;
   return {
     json,
     schemaId,
     ...(message === undefined ? {} : { message }),
     ...(subject === undefined ? {} : { subject }),
     ...(schemaType === undefined ? {} : { schemaType }),
+    ...(fingerprint === undefined ? {} : { fingerprint }),
   };
 }
 

@@ -12,7 +12,7 @@ import {
   isScientific,
   looksLikeSeconds,
   NO_TIMESTAMP,
-  parsePartition,
+  parseOrigin,
   parseTimestamp,
   parseTransaction,
   timestampProblem,
@@ -26,11 +26,11 @@ const COLUMN_BY_SPELLING = new Map<string, string>(
 );
 
 /** Other tables use these names for data, so they have their special meaning only in an export. */
-const EXPORT_ONLY_COLUMNS = ["time", "transaction"];
+const EXPORT_ONLY_COLUMNS = ["time", "transaction", "partition_count"];
 
 const FIELD_COLUMNS = {
-  key: ["The key", "key_encoding", "key_message", "key_original"],
-  value: ["The value", "value_encoding", "value_message", "value_original"],
+  key: ["The key", "key_encoding", "key_message", "key_original", "key_fingerprint"],
+  value: ["The value", "value_encoding", "value_message", "value_original", "value_fingerprint"],
 } as const;
 
 /** An export puts an apostrophe before text that a spreadsheet would run as a formula. */
@@ -105,14 +105,15 @@ export class CsvRecords {
         this.value(cell),
         this.headers(cell("headers")),
         this.timestamp(cell),
-        parsePartition(cell("partition"), this.context),
+        parseOrigin(cell("topic"), cell("partition"), cell("partition_count"), this.context),
       );
     if (cell("topic") !== "") this.previousTopic = cell("topic");
     return record;
   }
 
   private content(cell: Cell, field: "key" | "value"): DecodedContent {
-    const [subject, encodingColumn, messageColumn, originalColumn] = FIELD_COLUMNS[field];
+    const [subject, encodingColumn, messageColumn, originalColumn, fingerprintColumn] =
+      FIELD_COLUMNS[field];
     const text = cell(field);
     const encoding = cell(encodingColumn).trim();
     if (encoding.toLowerCase() === "null") {
@@ -125,6 +126,7 @@ export class CsvRecords {
       data: isExported && ESCAPED_FORMULA.test(text) ? text.slice(1) : text,
       message: cell(messageColumn).trim() || undefined,
       original: cell(originalColumn).trim() || undefined,
+      fingerprint: cell(fingerprintColumn).trim() || undefined,
     }, subject);
   }
 

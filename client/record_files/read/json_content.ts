@@ -27,7 +27,7 @@ const ENVELOPE_FIELDS = fieldNames([
   "schemaId",
   "message",
 ]);
-const SCHEMA_FIELDS = fieldNames(["id", "message", "subject", "type"]);
+const SCHEMA_FIELDS = fieldNames(["id", "message", "subject", "type", "fingerprint"]);
 const HEADER_FIELDS = fieldNames(
   ["name", "key", "nameBase64", "nameLossy", "nameOriginal", "value", "valueBase64"],
 );
@@ -113,6 +113,7 @@ export function exportContent(slot: Slot): DecodedContent {
     message: envelope.text("message") ?? schema?.text("message"),
     subject: schema?.text("subject"),
     schemaType: schema?.text("type"),
+    fingerprint: schema?.text("fingerprint"),
     original,
   }, subject);
   if (original === undefined && content instanceof Uint8Array) {
@@ -136,6 +137,7 @@ export function decodedContent(slot: Slot, record: JsonFields, name: string): De
     data: json.minified(),
     schemaId: schema?.text("id") ?? record.text(`${name}_schema_id`),
     message: schema?.text("message"),
+    fingerprint: schema?.text("fingerprint"),
     original: record.text(`${name}Original`),
   }, subject);
 }

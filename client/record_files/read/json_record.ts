@@ -14,14 +14,14 @@ import {
 import { fieldNames, type JsonFields } from "./json_fields.ts";
 import {
   NO_TIMESTAMP,
-  parsePartition,
+  parseOrigin,
   parseTimestamp,
   parseTransaction,
   warnIfImplausible,
 } from "./metadata.ts";
 import type { FileRecord, JsonDialect, SkipReason } from "../types.ts";
 
-const EXPORT_FIELDS = ["timestampType", "control", "batch"];
+const EXPORT_FIELDS = ["timestampType", "control", "batch", "partitionCount"];
 const COMPACT_FIELDS = [
   "keyBase64",
   "valueBase64",
@@ -235,6 +235,11 @@ export function jsonRecord(
     read(value, "value"),
     headers.map((header) => [header.name, fileContent(content(header.value))]),
     readTimestamp(fields, context),
-    parsePartition(scalarText(fields.get("partition")), context),
+    parseOrigin(
+      fields.text("topic") ?? "",
+      scalarText(fields.get("partition")),
+      scalarText(fields.get("partitionCount")),
+      context,
+    ),
   );
 }

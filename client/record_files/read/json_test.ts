@@ -108,7 +108,8 @@ Deno.test("json: a record that would lose or alter data is rejected", async () =
     ['{"valueBase64":"?"}', "base64"],
     ['{"value":"a","headers":["a"]}', "headers"],
     ['{"value":"a","headers":[{"value":"b"}]}', "no name"],
-    ['{"value":"a","partition":-1}', "partition"],
+    ['{"value":"a","partition":-2}', "partition"],
+    ['{"value":"a","partition":0,"partitionCount":0}', "partition count"],
     ['{"value":"a","timestamp":1.5}', "timestamp"],
     ['{"value":"C:\\dir"}', "write a backslash as"],
     ['{"value":{"encoding":"text","data":"a","masked":true}}', "masked"],
@@ -207,4 +208,12 @@ Deno.test("table mode: each JSON object is a value", async () => {
     ["a", '{"id":"a","items":[]}'],
   ], { table });
   await assertRejected('{"name":"a"}', 'no field "id"', { table });
+});
+
+Deno.test("json: the partition -1 is no partition, and discarded partitions are not parsed", async () => {
+  const unassigned = await read('{"value":"a","partition":-1}');
+  const discarded = await read('{"value":"a","partition":"eu"}', { discardPartitions: true });
+  for (const { records } of [unassigned, discarded]) {
+    assertEquals(records.map(({ partition }) => partition), [undefined]);
+  }
 });

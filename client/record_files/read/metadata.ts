@@ -1,11 +1,13 @@
 /** Parses the timestamp, partition and transaction state of a record. All functions throw `RecordProblem`. */
 import { excerpt, type ReadContext, RecordProblem } from "./context.ts";
-import type { SkipReason } from "../types.ts";
+import type { FileRecord, SkipReason } from "../types.ts";
 
 /** Kafka's value for a record without a timestamp. */
 export const NO_TIMESTAMP = -1;
 
 const PARTITION_MAX = 0x7fffffff;
+/** Kafka's clients use this value for a record whose partition is still to be chosen. */
+const UNASSIGNED_PARTITION = -1;
 
 /** Spreadsheets and data frames add a zero fraction to integers. */
 const INTEGER = /^(-?\d{1,16})(?:[.,]0{1,2}|\.0{4,9})?$/;
@@ -91,15 +93,45 @@ export function parseTimestamp(cell: string, context: ReadContext): number | und
   throw timestampProblem(text, "is not in a supported format", fix, context);
 }
 
-export function parsePartition(cell: string, context: ReadContext): number | undefined {
+function parsePartition(cell: string, context: ReadContext): number | undefined {
   const text = cell.trim();
   if (text === "") return undefined;
   const partition = Number(INTEGER.exec(text)?.[1]);
   if (partition >= 0 && partition <= PARTITION_MAX) return partition;
-  if (context.options.ignoreInvalidPartitions) return undefined;
+  if (partition === UNASSIGNED_PARTITION) return undefined;
   throw new RecordProblem(
-    `The partition ${excerpt(text)} is invalid. Use an integer from 0, or omit it.`,
+    `The partition ${excerpt(text)} is invalid. Use an integer from 0, omit it, or use ${
+      context.option("discardPartitions")
+    }.`,
+    ["discardPartitions"],
   );
+}
+
+function parsePartitionCount(cell: string): number | undefined {
+  const text = cell.trim();
+  if (text === "") return undefined;
+  const count = Number(INTEGER.exec(text)?.[1]);
+  if (count > 0 && count <= PARTITION_MAX) return count;
+  throw new RecordProblem(
+    `The partition count ${excerpt(text)} is invalid. Use an integer from 1, or omit it.`,
+  );
+}
+
+export type RecordOrigin = Pick<FileRecord, "topic" | "partition" | "partitionCount">;
+
+/** A field that the record lacks is an empty string. */
+export function parseOrigin(
+  topic: string,
+  partition: string,
+  partitionCount: string,
+  context: ReadContext,
+): RecordOrigin {
+  const { discardPartitions } = context.options;
+  return {
+    topic: topic.trim() || undefined,
+    partition: discardPartitions ? undefined : parsePartition(partition, context),
+    partitionCount: discardPartitions ? undefined : parsePartitionCount(partitionCount),
+  };
 }
 
 /** Returns null for a record that a read_committed consumer receives. */

@@ -53,6 +53,9 @@ export const Content = z.object({
     type: z.string().meta({ example: "AVRO" }),
     subject: z.string().nullable(),
     message: z.string().optional().meta({ description: "Full name of the Protobuf message" }),
+    fingerprint: z.string().optional().meta({
+      description: "Exports only: a hash by which an import recognizes the schema",
+    }),
   }).nullable().meta({
     description: "The schema that decoded the content, if the encoding is `schema`",
   }),
@@ -102,6 +105,9 @@ export const Record = z.object({
     description: "Null if the record is not transactional",
   }),
   batch: Batch,
+  partitionCount: Count.optional().meta({
+    description: "Exports only: the topic's partition count",
+  }),
 }).meta({ id: "Record" });
 export type Record = z.infer<typeof Record>;
 

@@ -39,7 +39,8 @@ export const ImportQuery = z.strictObject({
     description: "`resume` of an earlier import of this file: write only the missing records",
   }),
   keepPartitions: QueryFlag.optional().meta({
-    description: "true: write each record to the partition in the file (default: by its key)",
+    description: "true: write each record to the partition in the file; false: partition by key " +
+      "(default: keep the partitions if they fit the topic)",
   }),
   keepTimestamps: QueryFlag.optional().meta({
     description: "false: use the current time (default: the timestamp in the file)",
@@ -162,7 +163,7 @@ export const ImportReport = Imported.extend({
   }),
   preview: z.array(PreviewRecord).meta({ description: "In a dry run: the first 20 records" }),
   fileProblem: FileProblem.nullable().meta({
-    description: "Why the file cannot be read to its end",
+    description: "Why the file cannot be read or imported to its end",
   }),
 }).meta({ id: "Imported" });
 export type ImportReport = z.infer<typeof ImportReport>;

@@ -32,6 +32,8 @@ const OPTION_NAMES = {
   types: "types=",
   dialect: "dialect=",
   discardTimestamps: "keepTimestamps=false",
+  discardPartitions: "keepPartitions=false",
+  keepPartitions: "keepPartitions=true",
 } as const;
 
 /** A record is parsed in one step on the node's event loop, so its text is limited by what the topic can accept. */
@@ -39,15 +41,13 @@ const RECORD_CHARACTERS_MIN = 16 * 1024 * 1024;
 /** JSON escapes a byte in up to six characters, and an export can add the original bytes in base64. */
 const CHARACTERS_PER_BYTE_MAX = 8;
 
-async function recordCharactersMaxOf(serviceHost: ServiceHost, topic: string): Promise<number> {
-  // The caller may lack the DescribeConfigs permission.
-  using cluster = serviceHost.internalClient("import");
-  const rules = await TopicRules.load(cluster, topic);
+async function recordCharactersMaxOf(inspector: ClusterClient, topic: string): Promise<number> {
+  const rules = await TopicRules.load(inspector, topic);
   return Math.max(RECORD_CHARACTERS_MIN, CHARACTERS_PER_BYTE_MAX * (rules?.bytesMax ?? 0));
 }
 
 function parametersOf(options: readonly ImportOptionName[]): string[] {
-  return options.map((name) => name === "discardTimestamps" ? "keepTimestamps" : name);
+  return [...new Set(options.map((name) => name.replace(/^discard/, "keep")))];
 }
 
 /** Throws `ConsoleError`. */
@@ -65,7 +65,7 @@ function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
       formatHint: inferFormatHint(contentType.split(";")[0]),
       table: tableOptions(query, OPTION_NAMES),
       discardTimestamps: query.keepTimestamps === false,
-      ignoreInvalidPartitions: query.keepPartitions !== true,
+      discardPartitions: query.keepPartitions === false,
     };
   } catch (error) {
     if (!(error instanceof TextEncodingError || error instanceof InvalidOptionError)) throw error;
@@ -88,13 +88,15 @@ async function openSchemas(
     registry: sharedRegistry(serviceHost),
     serdes: sharedSerdes(serviceHost),
     key: { message: keyMessage, messageOption: "keyMessage=" },
-    value: { schema, message, messageOption: "message=" },
+    value: { schema, message, messageOption: "message=", schemaOption: "schema=" },
   });
 }
 
 export interface ImportRequest {
   readonly caller: Caller;
   readonly cluster: ClusterClient;
+  /** The node's own client, because the caller may lack the DescribeConfigs and Read permissions. */
+  readonly inspector: ClusterClient;
   readonly topic: string;
   readonly target: ImportTarget;
   readonly query: ImportQuery;
@@ -106,19 +108,20 @@ export async function createImport(
   serviceHost: ServiceHost,
   request: ImportRequest,
 ): Promise<RecordImport> {
-  const { caller, cluster, topic, target, query, contentType } = request;
+  const { caller, cluster, inspector, topic, target, query, contentType } = request;
   const { dryRun, prefix: isPrefix, resume: resumeToken, keepPartitions } = query;
   if (isPrefix && !dryRun) {
     throw new ConsoleError(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
   }
   const readOptions = {
     ...toReadOptions(query, contentType),
-    recordCharactersMax: await recordCharactersMaxOf(serviceHost, topic),
+    recordCharactersMax: await recordCharactersMaxOf(inspector, topic),
   };
   const schema = query.schema ? await latestSchema(serviceHost, caller, query.schema) : undefined;
   try {
     return new RecordImport({
       cluster,
+      inspector,
       topic,
       target,
       dryRun,
@@ -128,8 +131,7 @@ export async function createImport(
       read: (chunks) => readRecordFile(chunks, readOptions),
       openSchemas: () => openSchemas(serviceHost, topic, query, schema),
       serializesAll: schema !== undefined,
-      discardTimestampsName: OPTION_NAMES.discardTimestamps,
-      keepPartitionsName: "keepPartitions=true",
+      optionNames: OPTION_NAMES,
       clock: serviceHost.clock,
       scheduler: serviceHost.scheduler,
     });

@@ -64,7 +64,8 @@ export async function openScan(
   const client = createMaskingClient(serviceHost, caller);
   try {
     if (format !== undefined) {
-      spec = { ...spec, export: { format, topicId: (await client.topic(topic)).topicId } };
+      const { topicId, partitions } = await client.topic(topic);
+      spec = { ...spec, export: { format, topicId, partitionCount: partitions.length } };
     }
     const sizeOf = format === undefined ? await fetchPartitionSizes(serviceHost, topic) : null;
     const ranges = await resolveRanges(client, topic, request, sizeOf);

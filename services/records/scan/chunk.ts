@@ -41,6 +41,7 @@ export interface SearchSpec {
     readonly format: ExportFormat;
     /** The topic's ID when the export started. */
     readonly topicId: string;
+    readonly partitionCount: number;
   };
 }
 
@@ -188,7 +189,9 @@ export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
       if (filter.isolation === "committed" && !isCommitted) continue;
       const decoded = view.decode(record);
       if (decoded instanceof Promise || !matcher.matches(decoded)) continue;
-      const text = writer.format(view.renderDecoded(partition, decoded));
+      const rendered = view.renderDecoded(partition, decoded);
+      if (spec.export !== undefined) rendered.partitionCount = spec.export.partitionCount;
+      const text = writer.format(rendered);
       matches.add({ offset: record.offset, timestamp: record.timestamp, text });
       if (keep === "first" && matches.isFull) {
         lastTime = Math.max(lastTime, record.timestamp);

@@ -31,6 +31,7 @@ export interface PortableSchema extends RequiredSchema {
     readonly id: number;
     readonly type: SchemaType;
     readonly subject: string;
+    readonly fingerprint: string;
     readonly isAmbiguous?: true;
     readonly source: SchemaSource;
   } | null;
@@ -48,15 +49,14 @@ function keyOf({ mark, isKey }: RequiredSchema): string {
 
 const PARSED_MAX = 1_000;
 
-/** Schemas parsed for earlier chunks, by ID and subject. */
+/** Schemas parsed for earlier chunks, by fingerprint. */
 const parsedSchemas = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
 
-function getParsedSchema({ id, subject, type, source }: NonNullable<PortableSchema["schema"]>) {
-  const key = `${id} ${subject}`;
-  let parsed = parsedSchemas.get(key);
+function getParsedSchema({ fingerprint, type, source }: NonNullable<PortableSchema["schema"]>) {
+  let parsed = parsedSchemas.get(fingerprint);
   if (parsed === undefined) {
     parsed = parserOf(type)(source);
-    parsedSchemas.set(key, parsed);
+    parsedSchemas.set(fingerprint, parsed);
   }
   return parsed;
 }
@@ -83,8 +83,8 @@ export async function schemaReader(schemas: readonly PortableSchema[]): Promise<
     }
     const rendered = schema ? renderData(schema.parsed, data, { logicalTypes: true }) : null;
     if (!schema || rendered === null) return null;
-    const { id, type, subject, isAmbiguous } = schema;
-    return { ...rendered, id, type, subject, isAmbiguous };
+    const { id, type, subject, fingerprint, isAmbiguous } = schema;
+    return { ...rendered, id, type, subject, fingerprint, isAmbiguous };
   };
   return { decode, needed };
 }

@@ -1,4 +1,5 @@
 /** Searches chunks, loading the schemas that their records need on demand. */
+import { schemaFingerprint } from "../../registry/schemas/fingerprint.ts";
 import type { Serdes } from "../../registry/serdes.ts";
 import type { SearchChunk } from "./partition_scan.ts";
 import type { Chunk, ChunkResult } from "./chunk.ts";
@@ -35,5 +36,6 @@ async function find(
   if (registry === null || found === null) return { ...need, schema: null };
   const { id, type, subject, isAmbiguous } = found;
   const source = await registry.sourceOf(found);
-  return { ...need, schema: { id, type, subject, isAmbiguous, source } };
+  const fingerprint = schemaFingerprint(id, type, source);
+  return { ...need, schema: { id, type, subject, fingerprint, isAmbiguous, source } };
 }

@@ -15,6 +15,11 @@ export interface PayloadWithHeader {
   readonly header: readonly [name: string, value: Uint8Array];
 }
 
+/** The start of a header that identifies a schema by its GUID. */
+export function guidPrefix(guid: string): Uint8Array {
+  return concatenate([Uint8Array.of(MAGIC_GUID), Uint8Array.fromHex(guid.replaceAll("-", ""))]);
+}
+
 /** The inverse of `readSchemaMark` for a GUID in a header. `data` is the result of `fromJson`. */
 export function withGuidHeader(
   { type }: ParsedSchema,
@@ -23,8 +28,7 @@ export function withGuidHeader(
   isKey: boolean,
 ): PayloadWithHeader {
   const split = type === "PROTOBUF" ? messageIndexesLength(data) : 0;
-  const id = Uint8Array.fromHex(guid.replaceAll("-", ""));
-  const value = concatenate([Uint8Array.of(MAGIC_GUID), id, data.subarray(0, split)]);
+  const value = concatenate([guidPrefix(guid), data.subarray(0, split)]);
   return { payload: data.subarray(split), header: [schemaIdHeaderName(isKey), value] };
 }
 

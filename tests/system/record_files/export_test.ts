@@ -89,9 +89,10 @@ Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and
   const bytes = await (await fixture.post("/topics/t/export?format=csv&bom=true")).bytes();
   assertEquals(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes).split("\r\n"), [
     "\ufefftopic,partition,offset,timestamp,key_encoding,key,value_encoding,value,headers," +
-    "time,timestamp_type,tombstone,transaction,key_message,value_message,key_original,value_original",
-    't,0,0,1700000000123,text," 张",,,,2023-11-14T22:13:20.123Z,create,true,,,,,',
-    "t,0,1,,,,text,,,,none,,,,,,",
+    "time,timestamp_type,tombstone,transaction,key_message,value_message,key_original,value_original," +
+    "key_fingerprint,value_fingerprint,partition_count",
+    't,0,0,1700000000123,text," 张",,,,2023-11-14T22:13:20.123Z,create,true,,,,,,,,1',
+    "t,0,1,,,,text,,,,none,,,,,,,,,1",
     "",
   ]);
   const file = `${fixture.directory}/t.CSV`;

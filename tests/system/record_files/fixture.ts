@@ -9,7 +9,10 @@ import { fetchRecords } from "../../support/fetch_records.ts";
 import { ConsoleNode } from "../../../services/console/http/testing/console_node.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { Record } from "../../../protocol/records/read.ts";
+import type { Reference } from "../../../services/registry/core/guid.ts";
 import { type RegisteredSchema, sharedSerdes } from "../../../services/registry/serdes.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import type { ImportFailure } from "../../../services/console/api/transfers.ts";
 import type { SampleSchema } from "./samples.ts";
 
 export class RecordFilesFixture implements AsyncDisposable {
@@ -37,9 +40,11 @@ export class RecordFilesFixture implements AsyncDisposable {
     await createTopic(this.wire, name, { partitions, configs });
   }
 
-  register({ type, text }: SampleSchema): Promise<RegisteredSchema> {
-    const subject = `subject-${this.count++}`;
-    return sharedSerdes(this.api.node.broker.serviceHost).resolve({ subject, type, text });
+  register(
+    schema: Pick<SampleSchema, "type" | "text"> & { readonly references?: readonly Reference[] },
+    subject = `subject-${this.count++}`,
+  ): Promise<RegisteredSchema> {
+    return sharedSerdes(this.api.node.broker.serviceHost).resolve({ ...schema, subject });
   }
 
   async produce(topic: string, records: readonly RecordInput[], partition = 0): Promise<void> {
@@ -77,6 +82,28 @@ export class RecordFilesFixture implements AsyncDisposable {
 
   cli(...args: string[]): Promise<Run> {
     return run(...args, "-b", `127.0.0.1:${this.api.node.port}`);
+  }
+
+  /** Runs a command that must succeed, and returns its output. */
+  async output(...args: string[]): Promise<string> {
+    const { code, out, err } = await this.cli(...args);
+    assertEquals(code, 0, err);
+    return out;
+  }
+
+  async save(text: string): Promise<string> {
+    const path = `${this.directory}/input-${this.count++}`;
+    await Deno.writeTextFile(path, text);
+    return path;
+  }
+
+  async import(topic: string, text: string, ...options: string[]): Promise<Run> {
+    return await this.cli("import", topic, await this.save(text), ...options);
+  }
+
+  async upload(topic: string, text: string, query = "") {
+    const response = await this.post(`/topics/${topic}/import?${query}`, text, "text/plain");
+    return { status: response.status, body: await response.json() as ImportFailure };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -17,9 +17,11 @@ import { type ImportOptions, RecordImport } from "../../../client/record_files/i
 import { MISSING_RANGES_MAX } from "../../../client/record_files/import/ledger.ts";
 import { findTarget } from "../../../client/record_files/import/target.ts";
 import { ResumeError } from "../../../client/record_files/import/resume_token.ts";
+import { RecordsExpiredError } from "../../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 
 const encoder = new TextEncoder();
+const DAY_MS = 24 * 60 * 60 * 1000;
 const BAD = '{"vlaue":1}';
 const line = (i: number, length = 0) =>
   JSON.stringify({ key: i % 3 === 0 ? null : `k${i}`, value: `${i}`.padEnd(length) });
@@ -56,6 +58,7 @@ class Fixture implements AsyncDisposable {
       target: await findTarget(cluster, this.topic),
       read: (chunks) => readRecordFile(chunks, { format: "json" }),
       openSchemas: null,
+      optionNames: { discardTimestamps: "", discardPartitions: "", keepPartitions: "" },
       clock: systemClock,
       scheduler: { yieldIfDue: () => undefined },
       ...options,
@@ -167,7 +170,9 @@ Deno.test("import: a batch without a response is unconfirmed, and only it is wri
   await fixture.run(linesOf(100), { resumeToken });
   const values = await fixture.values();
   assertEquals([values.length, new Set(values).size], [100 + report.unconfirmedCount, 100]);
-  await assertRejectsResume(() => fixture.run(linesOf(100), { resumeToken, keepPartitions: true }));
+  await assertRejectsResume(() =>
+    fixture.run(linesOf(100), { resumeToken, keepPartitions: false })
+  );
 });
 
 Deno.test("import: an error that is not about the record does not reject a batch of one", async () => {
@@ -277,7 +282,7 @@ Deno.test("import: fails without a resume token if the topic is re-created, unle
     assertEquals(await fixture.values(), []);
   }
 
-  const followed = await fixture.runAcrossRecreation([line(1)], { followsRecreatedTopic: true });
+  const followed = await fixture.runAcrossRecreation([line(1)], { isProducer: true });
   assertEquals(followed.error, null);
   assertEquals(await fixture.values(), [1]);
 });
@@ -300,22 +305,35 @@ Deno.test("import: a dry run rejects the same records as the broker", async () =
   assert(report.written > 1 && report.rejected > 3);
 });
 
-Deno.test("import: warns once if retention would delete records because of their timestamps", async () => {
+Deno.test("import: fails without a resume token if its records expire before it ends", async () => {
   await using fixture = await Fixture.open();
-  const lines = [Date.now() - 3_600_000, -1, 1e12, 1e12]
-    .map((timestamp) => JSON.stringify({ key: "k", value: "1", timestamp }));
-  const cases: [Record<string, string>, number[]][] = [
-    [{}, [3]],
-    [{ "retention.ms": "600000", "cleanup.policy": "compact,delete" }, [1]],
-    [{ "retention.ms": "-1" }, []],
-    [{ "cleanup.policy": "compact" }, []],
-    [{ "message.timestamp.type": "LogAppendTime" }, []],
-  ];
-  for (const [configs, expected] of cases) {
-    await fixture.newTopic(1, configs);
-    for (const dryRun of [true, false]) {
-      const { report } = await fixture.run(lines, { dryRun });
-      assertEquals(report.warnings.map(({ line }) => line), expected, JSON.stringify(configs));
-    }
+  await fixture.newTopic(1);
+  using cluster = fixture.client();
+  let elapsedMs = 0;
+  const job = await fixture.job(cluster, {
+    clock: { ...systemClock, now: () => Date.now() + elapsedMs },
+  });
+  async function* slow(): AsyncGenerator<Uint8Array> {
+    yield* inputOf([JSON.stringify({ value: "0", timestamp: Date.now() - 6 * DAY_MS })]);
+    await waitFor(() => job.report.written === 1 || null, "the first record");
+    elapsedMs = DAY_MS;
+    yield* inputOf([line(1)]);
   }
+  await assertRejects(() => job.run(slow()), RecordsExpiredError, "during the import");
+  assertEquals(job.report.resumeToken, null);
+});
+
+Deno.test("import: resuming keeps the partitioning of the earlier attempt", async () => {
+  await using fixture = await Fixture.open();
+  await fixture.newTopic(3);
+  const lines = [0, 1, 2].map((partition) =>
+    JSON.stringify({ key: "k", value: `${partition}`, partition })
+  );
+  // Version 0.4.0 issued the same token by default.
+  const { resumeToken } = await fixture.run([lines[0], BAD, BAD], { keepPartitions: false });
+  await assertRejectsResume(() => fixture.run(lines, { resumeToken, keepPartitions: true }));
+  assertEquals((await fixture.run(lines, { resumeToken })).error, null);
+  using cluster = fixture.client();
+  const ends = await listOffsets(cluster, fixture.topic, numbers(3), LATEST);
+  assertEquals([...ends.values()].sort(), [0, 0, 3]);
 });

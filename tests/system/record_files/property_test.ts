@@ -73,7 +73,7 @@ async function exported(
       masks: [],
       keyFormat,
       valueFormat,
-      export: { format, topicId: "" },
+      export: { format, topicId: "", partitionCount: PARTITION + 1 },
     },
     partition: PARTITION,
     fetched: {

@@ -37,8 +37,8 @@ const IMPORTS: Record<
       file,
       "application/octet-stream",
     );
-    const { problems } = await response.json();
-    assertEquals([response.status, problems], [200, []]);
+    const { problems, error } = await response.json();
+    assertEquals([response.status, problems], [200, []], error?.message);
   },
   import: async (fixture, topic, file) =>
     await cli(fixture, "import", topic, await saved(fixture, file), "--keep-partitions"),
@@ -62,7 +62,8 @@ async function assertRoundTrips(
     for (const [route, importFile] of Object.entries(IMPORTS)) {
       if (form === "csv" && route === "produce") continue; // It reads only JSON.
       const topic = `${form}-${route}`;
-      await fixture.createTopic(topic, PARTITIONS, ENCRYPTED);
+      // The samples have timestamps from 1970.
+      await fixture.createTopic(topic, PARTITIONS, { ...ENCRYPTED, "retention.ms": "-1" });
       await importFile(fixture, topic, file);
       for (const [partition, inputs] of expected.entries()) {
         assertEquals(

@@ -145,3 +145,10 @@ export function fingerprint({ key, value, headers = [], timestamp }: RecordInput
   const show = (bytes?: Uint8Array | null) => bytes?.toHex() ?? null;
   return JSON.stringify([timestamp, show(key), show(value), headers.map((pair) => pair.map(show))]);
 }
+
+/** An export in any format as version 0.4.0 wrote it: without fingerprints and the partition count. */
+export function asOlderExport(text: string): string {
+  return text.startsWith("topic,")
+    ? text.replace(/(?:,[^,\r\n]*){3}\r\n/g, "\r\n")
+    : text.replace(/,"fingerprint":"\w+"|,"partitionCount":\d+/g, "");
+}

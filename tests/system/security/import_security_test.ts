@@ -1,14 +1,17 @@
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { AclOperation } from "../../../security/acl.ts";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { createApiKey } from "../../../security/api_keys.ts";
 import { sharedSerdes } from "../../../services/registry/serdes.ts";
+import { run } from "../../../cli/testing/run.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { StreamsFixture } from "../revocation/streams.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 const IMPORT = "/api/v1/topics/t/import";
+const DAY_MS = 24 * 60 * 60 * 1000;
 const RECORD = { value: "a" };
 
 const basic = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${user}-secret`)}` });
@@ -38,8 +41,14 @@ Deno.test("import: requires Write on the topic, and only its principal sees its 
   for (const query of ["", "?dryRun=true"]) {
     assertEquals(await fixture.status(basic("bob"), "POST", IMPORT + query, RECORD), 403);
   }
-  const plan = await fixture.fetch(basic("alice"), "POST", `${IMPORT}?dryRun=true`, RECORD);
-  assertEquals((await plan.json()).warnings[0].code, "configsUnknown");
+  // The node checks the retention, although alice may not describe the configs.
+  for (const [days, status] of [[1, 200], [30, 409]]) {
+    const old = { ...RECORD, timestamp: Date.now() - days * DAY_MS };
+    assertEquals(
+      await fixture.status(basic("alice"), "POST", `${IMPORT}?dryRun=true`, old),
+      status,
+    );
+  }
   assertEquals(await fixture.status(basic("alice"), "POST", `${IMPORT}?id=x`, RECORD), 200);
   for (const [user, status] of [["alice", 200], ["bob", 404], ["admin", 404]] as const) {
     assertEquals(await fixture.status(basic(user), "GET", "/api/v1/imports/x"), status, user);
@@ -86,4 +95,52 @@ Deno.test("import: schema= requires Read on the registry, even to learn that a s
   assertEquals(await statuses(), [403, 403, 403]);
   await allow(fixture, "User:alice", AclOperation.READ, "_schemas");
   assertEquals(await statuses(), [200, 200, 404]);
+});
+
+Deno.test("import: with only Write, the command accepts new data, and names the permissions for an export", async () => {
+  await using fixture = await StreamsFixture.start();
+  await using directory = await TemporaryDirectory.create();
+  await allow(fixture, "User:alice", AclOperation.WRITE);
+  await sharedSerdes(fixture.node.broker.serviceHost)
+    .resolve({ subject: "t-value", type: "AVRO", text: '"int"' });
+  const [properties, file] = ["client.properties", "records"].map((name) =>
+    `${directory.path}/${name}`
+  );
+  await Deno.writeTextFile(
+    properties,
+    "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n" +
+      "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
+      'username="alice" password="alice-secret";',
+  );
+  const importAsAlice = async (record: object) => {
+    await Deno.writeTextFile(file, JSON.stringify(record));
+    const server = `127.0.0.1:${fixture.node.port}`;
+    const { code, err } = await run(
+      "import",
+      "t",
+      file,
+      "-b",
+      server,
+      "--command-config",
+      properties,
+    );
+    return `${code} ${err}`;
+  };
+  const old = { ...RECORD, timestamp: Date.now() - DAY_MS };
+  const exported = { topic: "t", value: 1, valueSchema: { id: 1 } };
+  assertMatch(await importAsAlice(RECORD), /^0 .*not checked.*retention\.bytes/);
+  assertMatch(await importAsAlice({ valueBase64: "AAAAAAEC" }), /^0 /);
+  assertMatch(
+    await importAsAlice(old),
+    /^1 0 records.*Grant the DescribeConfigs.*--discard-timestamps/s,
+  );
+  assertMatch(
+    await importAsAlice(exported),
+    /^1 0 records.*Read permission on the topic _schemas/s,
+  );
+  await allow(fixture, "User:alice", AclOperation.DESCRIBE_CONFIGS);
+  await allow(fixture, "User:alice", AclOperation.READ, "_schemas");
+  for (const record of [old, exported]) {
+    assertEquals(await importAsAlice(record), "0 1 record written to t.\n");
+  }
 });

@@ -50,7 +50,8 @@ const importAll = operation({
   tag,
   summary: "Import records from a CSV, JSON Lines or JSON file",
   description: "The body may have any size. Rejected records are listed, and the others are " +
-    "written. If the import fails after it has started, the error response also has all fields " +
+    "written. The import stops at a record that retention would delete, or whose schema or " +
+    "partition does not fit; a dry run finds it before anything is written. If the import fails after it has started, the error response also has all fields " +
     "of this response, including `written` and `resume`.",
   role: "write",
   params,
@@ -75,7 +76,8 @@ const importAll = operation({
       throw error;
     });
     const contentType = headers.get("content-type") ?? "";
-    const upload = { caller, cluster, topic, target, query, contentType };
+    using inspector = serviceHost.internalClient("import");
+    const upload = { caller, cluster, inspector, topic, target, query, contentType };
     const job = await createImport(serviceHost, upload);
     const { id, dryRun = false, prefix: isPrefix = false } = query;
     const { status, problem } = await getImports(serviceHost)
@@ -134,7 +136,8 @@ const resend = operation({
     const masks = replayMasks(topicMasks(serviceHost, caller, topic));
     const filter = await replayFilter({ serviceHost, caller }, cluster, topic, body);
     const { scheduler } = serviceHost;
-    const options = { ...filter, client: cluster, topic, dryRun, masks, scheduler };
+    using inspector = serviceHost.internalClient("replay");
+    const options = { ...filter, client: cluster, inspector, topic, dryRun, masks, scheduler };
     return { ...await new DeadLetterReplay(options).run(), warnings: [] };
   },
 });

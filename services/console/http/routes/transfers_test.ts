@@ -13,7 +13,10 @@ const encode = (text: string) => new TextEncoder().encode(text);
 
 async function start(topics: readonly string[], configs: Record<string, string> = {}) {
   const api = await ConsoleNode.start(configs);
-  for (const topic of topics) await createTopic(await api.node.connect(), topic);
+  for (const topic of topics) {
+    // The records of these tests have timestamps from 1970.
+    await createTopic(await api.node.connect(), topic, { configs: { "retention.ms": "-1" } });
+  }
   return api;
 }
 

@@ -1,0 +1,49 @@
+/** Finds the partitioner of a topic's producers, from the newest records of a few partitions. */
+import { nullOn } from "../../admin/requests.ts";
+import { isAuthorized, topicMetadata } from "../../admin/topics.ts";
+import type { ClusterClient } from "../../cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../consumer/reader.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../consumer/remote_fetch.ts";
+import { storedBatches } from "../../consumer/stored_records.ts";
+import { KeyPlacements, type Partitioner } from "./partitioners.ts";
+
+const SAMPLED_PARTITIONS_MAX = 8;
+const RECORDS_PER_PARTITION = 64;
+const FETCH_BYTES = 256 * 1024;
+
+/**
+ * Returns undefined if the topic has too few keys, if no partitioner matches them, or if the
+ * principal may not read it. Throws `KafkaError`.
+ */
+export async function topicPartitioner(
+  cluster: ClusterClient,
+  topic: string,
+  partitionCount: number,
+): Promise<Partitioner | undefined> {
+  const [metadata] = await cluster.withRetries(() =>
+    topicMetadata(cluster, [topic], { includeOperations: true })
+  );
+  if (isAuthorized(metadata, "READ") === false) return undefined;
+  const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
+  const starts = await listOffsets(cluster, topic, partitions, EARLIEST);
+  const ends = await listOffsets(cluster, topic, partitions, LATEST);
+  const filled = partitions.filter((partition) => ends.get(partition)! > starts.get(partition)!);
+  const keys = new KeyPlacements();
+  for (const partition of filled.slice(0, SAMPLED_PARTITIONS_MAX)) {
+    const offset = Math.max(starts.get(partition)!, ends.get(partition)! - RECORDS_PER_PARTITION);
+    // Retention may have deleted the records meanwhile, and old brokers list no permissions.
+    const fetched = await fetchFromEitherTier(cluster, { topic, partition, offset }, {
+      maxWaitMs: 0,
+      bytesMax: FETCH_BYTES,
+      isolation: "uncommitted",
+      remoteWaitMs: BULK_WAIT_MS_MAX,
+    }).catch(nullOn("OFFSET_OUT_OF_RANGE", "TOPIC_AUTHORIZATION_FAILED"));
+    for (const { records } of fetched === null ? [] : storedBatches(fetched, offset)) {
+      for (const { key, control } of records) {
+        if (key !== null && control === null) keys.add(key, partition);
+      }
+    }
+  }
+  const partitioner = keys.proven();
+  return partitioner && keys.matches(partitioner, partitionCount) ? partitioner : undefined;
+}
