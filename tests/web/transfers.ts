@@ -112,17 +112,59 @@ export const TRANSFERS: Scenarios = {
   },
 
   "import: the warnings of a complete import stay on the screen": async (fixture) => {
-    await createTopic(fixture, "expired");
-    const page = await fixture.page("topics/expired");
+    await createTopic(fixture, "padded");
+    const page = await fixture.page("topics/padded");
     await chooseInMenu(page, "Import records…");
     await inDialog(page, async (dialog) => {
-      await chooseFile(dialog, Buffer.from("value,timestamp\na,2020-01-01T00:00:00Z\n"));
+      await chooseFile(dialog, Buffer.from("key,value\na,NULL\n"));
       await button(dialog, "Import").click();
       await expectText(dialog, "1 record written.");
-      await expectText(dialog, /older than the topic's retention\.ms/);
+      await expectText(dialog, /may be a placeholder/);
       assertEquals(await button(dialog, "Resume…").count(), 0);
       await button(dialog, "Close").last().click();
     });
+  },
+
+  "import: a file with an expired record is refused, even if the preview ends before it": async (
+    fixture,
+  ) => {
+    await createTopic(fixture, "expired");
+    const page = await fixture.page("topics/expired");
+    const file = (rows: number) =>
+      Buffer.from(
+        `value,timestamp\n${`${"x".repeat(1_000)},\n`.repeat(rows)}a,2020-01-01T00:00Z\n`,
+      );
+    const remedy = /retention\.ms .* “Keep original timestamps” turned off/;
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, file(0));
+      await expectText(dialog, remedy);
+      assertEquals(await button(dialog, "Import").isDisabled(), true);
+      await chooseFile(dialog, file(5_000));
+      await button(dialog, "Import").click();
+      await expectText(dialog, "0 records written.");
+      await expectText(dialog, remedy);
+      assertEquals(await valuesIn(fixture, "expired"), []);
+      await button(dialog, "Resume…").click();
+      await dialog.getByText("Keep original timestamps", { exact: true }).click();
+      await button(dialog, "Import").click();
+    });
+    await expectText(page, "5,001 records written.");
+  },
+
+  "import: partitions that do not fit are refused until the user discards them": async (
+    fixture,
+  ) => {
+    await createTopic(fixture, "narrow", 2);
+    const page = await fixture.page("topics/narrow");
+    await chooseInMenu(page, "Import records…");
+    await inDialog(page, async (dialog) => {
+      await chooseFile(dialog, Buffer.from("key,value,partition\na,1,5\n"));
+      await expectText(dialog, /“Partitions” set to “Partition by key”/);
+      await choose(page, "Partitions", "Partition by key");
+      await button(dialog, "Import").click();
+    });
+    assertEquals(await valuesIn(fixture, "narrow"), ["1"]);
   },
 
   "import: the written count is reported even if the response is lost": async (fixture) => {

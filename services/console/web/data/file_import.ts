@@ -102,13 +102,13 @@ function pollInterval(): Promise<null> {
 }
 
 /**
- * Imports the file. If `signal` aborts the upload or the connection drops, polls to find out what
+ * Sends the whole file. If `signal` aborts the upload or the connection drops, polls to find out what
  * was written.
  */
-export async function runImport(
+async function uploadWithProgress(
   topic: string,
   file: Blob,
-  options: ImportOptions,
+  options: Omit<ImportQuery, "id">,
   signal: AbortSignal,
   onProgress: (report: ImportReport) => void,
 ): Promise<ImportResult> {
@@ -123,7 +123,7 @@ export async function runImport(
   };
   let result: ImportResult | null;
   while ((result = await Promise.race([uploading, pollInterval()])) === null) await poll();
-  if (result.isFinal) return result;
+  if (result.isFinal || options.dryRun) return result;
   for (let failedPolls = 0; failedPolls < FAILED_POLLS_MAX; await pollInterval()) {
     const status = await poll();
     failedPolls = status === null ? failedPolls + 1 : 0;
@@ -132,4 +132,20 @@ export async function runImport(
     return { report: status, error, isFinal: true };
   }
   return { ...result, report: latest };
+}
+
+/** Imports the file, but writes nothing if a dry run fails on the part that the preview has not read. */
+export async function runImport(
+  topic: string,
+  file: Blob,
+  options: ImportOptions,
+  signal: AbortSignal,
+  onProgress: (report: ImportReport) => void,
+): Promise<ImportResult> {
+  if (file.size > PREVIEW_BYTES_MAX) {
+    const dryRun = { ...options, dryRun: true };
+    const { error } = await uploadWithProgress(topic, file, dryRun, signal, onProgress);
+    if (error !== null) return { report: null, error, isFinal: true };
+  }
+  return await uploadWithProgress(topic, file, options, signal, onProgress);
 }

@@ -152,7 +152,9 @@ function ImportUpload({ topic, upload, onClose }: StepProps & { readonly upload:
         max={size}
         value={progress?.bytesRead}
       />
-      <p>{text.written(progress?.written ?? 0)}</p>
+      <p>
+        {progress?.dryRun ? text.checked(progress.records) : text.written(progress?.written ?? 0)}
+      </p>
     </Dialog>
   );
 }

@@ -28,7 +28,14 @@ const COLUMN_TYPES = ["string", "number", "boolean", "json"];
  * The advanced options that a problem can suggest. The preview has buttons for `encoding` and
  * `table`.
  */
-const ADVANCED_OPTIONS = ["separator", "columns", "dialect", "message", "keyMessage"];
+const ADVANCED_OPTIONS = [
+  "separator",
+  "columns",
+  "dialect",
+  "keepPartitions",
+  "message",
+  "keyMessage",
+];
 
 const plain = (value: string): Choice<string> => ({ value, label: value });
 
@@ -102,6 +109,23 @@ function TableFields({ options, columns, onChange }: OptionsProps & { columns: s
   );
 }
 
+function PartitionsField({ options, onChange }: OptionsProps) {
+  const text = useImportText();
+  return (
+    <ChoiceField
+      label={text.partitions}
+      value={options.keepPartitions?.toString()}
+      choices={[
+        { value: "true", label: text.keepPartitions },
+        { value: "false", label: text.discardPartitions },
+      ]}
+      unset={text.fittingPartitions}
+      onChange={(keeps) =>
+        onChange({ keepPartitions: keeps === undefined ? undefined : keeps === "true" })}
+    />
+  );
+}
+
 function AdvancedFields({ options, onChange }: OptionsProps) {
   const text = useImportText();
   const textField = (name: "message" | "keyMessage") => (
@@ -144,6 +168,7 @@ function AdvancedFields({ options, onChange }: OptionsProps) {
           onChange={(dialect) => onChange({ dialect: dialect as ImportOptions["dialect"] })}
         />
       </div>
+      <PartitionsField options={options} onChange={onChange} />
       <TextField
         label={text.columns}
         hint={text.columnsHint}
@@ -179,11 +204,6 @@ export function CommonImportOptions({ options, report, onChange }: FieldsProps) 
           label={text.keepTimestamps}
           checked={options.keepTimestamps ?? true}
           onChange={(keepTimestamps) => onChange({ keepTimestamps })}
-        />
-        <Checkbox
-          label={text.keepPartitions}
-          checked={options.keepPartitions ?? false}
-          onChange={(keepPartitions) => onChange({ keepPartitions })}
         />
         <Checkbox
           label={text.table}

@@ -20,6 +20,9 @@ function useLabels(): (message: string) => string {
     "message=": `“${text.message}”`,
     "keyMessage=": `“${text.keyMessage}”`,
     "keepTimestamps=false": text.unchecked(text.keepTimestamps),
+    "keepPartitions=true": text.setTo(text.partitions, text.keepPartitions),
+    "keepPartitions=false": text.setTo(text.partitions, text.discardPartitions),
+    "schema=": `“${text.valueSchema}”`,
   };
   return (message) => message.replace(/(?<=^|[ (])\w+=\w*/g, (name) => labels[name] ?? name);
 }
