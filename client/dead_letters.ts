@@ -48,6 +48,28 @@ export function originTopics(headers: Record["headers"]): readonly string[] {
   return topics ?? NO_TOPICS;
 }
 
+/** Spring writes the partition as a big-endian integer, and the others as decimal text. */
+const BINARY_PARTITION_HEADER = /^(?:kafka_dlt|x)-original-partition$/;
+
+/** The partition that a record came from, or null unless its headers say that it came from `topic`. */
+export function originPartition(headers: Record["headers"], topic: string): number | null {
+  const lastValue = (name: string) =>
+    headers.findLast(([bytes]) => decoder.decode(bytes).toLowerCase() === name)?.[1] ?? null;
+  for (const topicHeader of ORIGIN_HEADERS) {
+    const origin = lastValue(topicHeader);
+    if (origin === null || decoder.decode(origin) !== topic) continue;
+    const name = topicHeader.replace(/topic$/, "partition");
+    const value = lastValue(name);
+    if (value === null) continue;
+    const text = decoder.decode(value);
+    if (/^\d{1,9}$/.test(text)) return Number(text);
+    if (value.length === 4 && BINARY_PARTITION_HEADER.test(name)) {
+      return new DataView(value.buffer, value.byteOffset).getUint32(0);
+    }
+  }
+  return null;
+}
+
 /** The record that a share group rejected, or failed to process within its delivery limit. */
 export interface ShareOrigin {
   readonly group: string;

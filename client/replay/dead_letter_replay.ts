@@ -8,13 +8,15 @@ import type { ClusterClient } from "../cluster.ts";
 import {
   FAILURE_HEADERS,
   ORIGIN_HEADERS,
+  originPartition,
   originTopics,
   PartialReplayError,
   SHARE_HEADERS,
   type ShareOrigin,
   shareOrigin,
 } from "../dead_letters.ts";
-import { requireWriteAccess } from "../record_files/import/target.ts";
+import { ageMsMax } from "../record_files/import/retention.ts";
+import { requireWriteAccess, TopicRules } from "../record_files/import/target.ts";
 import { Producer } from "../producer/producer.ts";
 import { EARLIEST, LATEST, listOffsets } from "../consumer/reader.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
@@ -73,6 +75,8 @@ export interface ReplayMasks {
 
 export interface ReplayOptions {
   readonly client: ClusterClient;
+  /** Reads the retention of the destinations (default: `client`). */
+  readonly inspector?: ClusterClient;
   readonly topic: string;
   readonly request: ReplayRequest;
   readonly dryRun: boolean;
@@ -108,6 +112,7 @@ export class DeadLetterReplay {
   private readonly sources: ShareSources;
   private readonly producers = new Map<string, Producer | KafkaError>();
   private readonly plaintextTargets = new Map<string, boolean>();
+  private readonly agesMsMax = new Map<string, number>();
   private readonly counts = new Map<string, number>();
   private readonly delivered = new Map<string, number>();
   private readonly sourcePositions = new WeakMap<
@@ -284,14 +289,26 @@ export class DeadLetterReplay {
     const headers = original === null
       ? record.headers.filter((header) => keepHeaders || !isFailure(header))
       : [...original.headers, ...keepHeaders ? record.headers.filter(isFailure) : []];
-    // Retention could delete an old job before the share group receives it again.
-    const timestamp = source === null ? record.timestamp : Math.round(client.clock.now());
+    // Retention could delete an old record before its consumers receive it again.
+    const keepsTimestamp = source === null && await this.isRetained(record.timestamp, origin);
+    const timestamp = keepsTimestamp ? record.timestamp : Math.round(client.clock.now());
     const { key, value } = original ?? record;
     const input = { key, value, headers, timestamp };
     this.sourcePositions.set(input, position);
-    const isPlaced = share?.topic === origin && share.partition < producer.partitionCount;
-    await producer.send(input, isPlaced ? share.partition : undefined);
+    // The original producer may use another partitioner, and its later records must follow this one.
+    const originalPartition = originPartition(record.headers, origin) ?? Infinity;
+    const isPlaced = originalPartition < producer.partitionCount;
+    await producer.send(input, isPlaced ? originalPartition : undefined);
     return "done";
+  }
+
+  private async isRetained(timestamp: number, target: string): Promise<boolean> {
+    const { client, inspector = client } = this.options;
+    if (!this.agesMsMax.has(target)) {
+      const rules = await inspector.withRetries(() => TopicRules.load(inspector, target));
+      this.agesMsMax.set(target, ageMsMax(rules));
+    }
+    return timestamp < 0 || client.clock.now() - timestamp <= this.agesMsMax.get(target)!;
   }
 
   /** False if the caller may not describe the configs of both topics. */

@@ -1,5 +1,7 @@
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { ClusterClient } from "../../../../client/cluster.ts";
+import { LATEST, listOffset } from "../../../../client/consumer/reader.ts";
+import { partitionForKey } from "../../../../client/producer/partitioner.ts";
 import { fetchRecords } from "../../../../tests/support/fetch_records.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { patchMethod } from "../../../../lib/testing/patches.ts";
@@ -123,6 +125,50 @@ Deno.test("resend: dead letters are replayed to their original topics without th
     filter: { text: "stray" },
   });
   assertEquals(chosen.body.topics, [{ topic: "payments", records: 1 }]);
+});
+
+Deno.test("resend: a dead letter gets the current time only if retention would delete it", async () => {
+  await using api = await start(["dead"]);
+  await createTopic(await api.node.connect(), "orders");
+  const startMs = Date.now();
+  const [monthOld, dayOld] = [30, 1].map((days) => startMs - days * 24 * 60 * 60 * 1000);
+  await produce(api, "dead", [{ timestamp: monthOld }, { timestamp: dayOld }]);
+  await api.request("POST", "/topics/dead/resend", { to: "orders" });
+  const [first, second] = await read(api, "orders");
+  assertEquals([first.timestamp >= startMs, second.timestamp], [true, dayOld]);
+});
+
+Deno.test("resend: a dead letter returns to its original partition, if it returns to that topic", async () => {
+  await using api = await start(["dead"]);
+  for (const topic of ["orders", "other"]) {
+    await createTopic(await api.node.connect(), topic, { partitions: 4 });
+  }
+  const key = encode("k");
+  const hashed = partitionForKey(key, 4);
+  const original = (hashed + 1) % 4;
+  const letter = (prefix: string, partition: Uint8Array): RecordInput => ({
+    key,
+    headers: [[encode(`${prefix}topic`), encode("orders")], [
+      encode(`${prefix}partition`),
+      partition,
+    ]],
+    timestamp: Date.now(),
+  });
+  await produce(api, "dead", [
+    letter("__connect.errors.", encode(`${original}`)),
+    letter("__streams.errors.", encode(`${original}`)),
+    letter("kafka_dlt-original-", Uint8Array.of(0, 0, 0, original)),
+    letter("x-original-", Uint8Array.of(0, 0, 0, original)),
+    letter("__connect.errors.", encode("4")),
+  ]);
+  await api.request("POST", "/topics/dead/resend", {});
+  await api.request("POST", "/topics/dead/resend", { to: "other" });
+  using client = api.client();
+  const count = (topic: string, partition: number) => listOffset(client, topic, partition, LATEST);
+  assertEquals(
+    [await count("orders", original), await count("orders", hashed), await count("other", hashed)],
+    [4, 1, 5],
+  );
 });
 
 Deno.test("resend: a failure reports the records that were already written", async () => {
