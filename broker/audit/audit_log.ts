@@ -16,8 +16,6 @@ import { AuditLimiter } from "./audit_limiter.ts";
 const FILE_BYTES_MAX = 100 * 1024 * 1024;
 /** The number of files to retain, including the current one. */
 const FILES_MAX = 10;
-/** Only the node's user may read the files, because they name users, addresses and hidden resources. */
-const FILE_MODE = 0o600;
 
 /** A destination for audit events in addition to the file. server/ implements it for the audit topic. */
 export interface AuditSink {
@@ -58,7 +56,6 @@ export class AuditLog {
       path,
       bytesMax: FILE_BYTES_MAX,
       filesMax: FILES_MAX,
-      mode: FILE_MODE,
       onFailure: ({ message }) => {
         this.fileError = message;
         logger.error("failed to write the audit log", { path, error: message });

@@ -6,6 +6,7 @@
 import { statSync } from "node:fs";
 import { constants } from "node:os";
 import { libc } from "../os/libc.ts";
+import { PRIVATE_FILE_MODE } from "./file_permissions.ts";
 
 export interface FileLock {
   /** Releases the lock. Idempotent. */
@@ -66,7 +67,7 @@ export function lockFile(path: string): FileLock | null {
 function lockForProcess(path: string): FileLock | null {
   const library = libc();
   if (library === null) return lockWithRuntime(path);
-  const fd = library.creat(new TextEncoder().encode(`${path}\0`), 0o644);
+  const fd = library.creat(new TextEncoder().encode(`${path}\0`), PRIVATE_FILE_MODE);
   if (fd < 0) throw new Error(`Cannot open ${path} for locking`);
   // Binding a function could change errno, so its address is resolved first.
   const errno = new Deno.UnsafePointerView(library.errnoLocation()!);
@@ -86,7 +87,12 @@ export function lockFailure(path: string, errno: number): LockUnavailableError |
 
 /** On Windows, the runtime calls `LockFileEx`, as Java does. */
 export function lockWithRuntime(path: string): FileLock | null {
-  const file = Deno.openSync(path, { read: true, write: true, create: true });
+  const file = Deno.openSync(path, {
+    read: true,
+    write: true,
+    create: true,
+    mode: PRIVATE_FILE_MODE,
+  });
   let isLocked = false;
   try {
     isLocked = file.tryLockSync(true);

@@ -1,3 +1,8 @@
+/** The modes of files that may hold records or secrets. Windows has no mode bits, and ignores them. */
+
+export const PRIVATE_FILE_MODE = 0o600;
+export const PRIVATE_DIRECTORY_MODE = 0o700;
+
 /** `S_IROTH` */
 const READABLE_BY_OTHERS = 0o4;
 

@@ -5,6 +5,9 @@
  * Reads and appends are synchronous and positional, which is several times cheaper than
  * asynchronous I/O at typical log sizes (docs/adr/0002-synchronous-log-io.md). Only operations
  * that wait for the disk are asynchronous.
+ *
+ * New files and directories are private to the process's user, whatever the umask and the mode of
+ * their parent, because they may hold records and secrets (ADR 68).
  */
 import {
   closeSync,
@@ -31,6 +34,7 @@ import { tryFallocate } from "./fallocate.ts";
 import { systemClock } from "../async/clock.ts";
 import { removeWhenClosed, renameWithOpenFiles, retryWhileBusy } from "./busy_files.ts";
 import { isSystemDescriptor } from "./file_descriptor.ts";
+import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from "./file_permissions.ts";
 import { releaseReplaced } from "./release_replaced.ts";
 import { isScratchPath } from "./scratch_directory.ts";
 import { hasDurableSyncfs } from "./file_system_type.ts";
@@ -119,8 +123,8 @@ export interface FileSystem {
   openRead(path: string): FileHandle;
   /** Opens for reading and writing; the file must exist. */
   openExisting(path: string): FileHandle;
-  /** Opens for reading and writing; a missing file is created, with `mode` if that is given. */
-  openWrite(path: string, mode?: number): FileHandle;
+  /** Opens for reading and writing; a missing file is created. */
+  openWrite(path: string): FileHandle;
   exists(path: string): boolean;
   /** Returns a file's status, or null if it does not exist. */
   status(path: string): FileStatus | null;
@@ -154,6 +158,7 @@ export interface FileSystem {
    */
   replaceInBackground(path: string, content: Uint8Array): Promise<boolean>;
   list(directory: string): DirectoryEntry[];
+  /** Missing parents are created too. They are not private, because other programs may share them. */
   createDirectory(path: string): void;
   /**
    * Fsyncs a directory. Until then, a power failure can undo the creation, renaming or removal of
@@ -222,8 +227,8 @@ class SystemFile implements FileHandle {
   /** The file will be deleted with its scratch directory, so it is never fsynced. */
   private readonly isScratch: boolean;
 
-  constructor(path: string, flags: string | number, mode?: number) {
-    this.fd = openSync(path, flags, mode);
+  constructor(path: string, flags: string | number) {
+    this.fd = openSync(path, flags, PRIVATE_FILE_MODE);
     this.isScratch = isScratchPath(path);
   }
 
@@ -483,7 +488,7 @@ const removals = new SerialQueue();
 export const systemFiles: FileSystem = {
   openRead: (path) => new SystemFile(path, "r"),
   openExisting: (path) => new SystemFile(path, "r+"),
-  openWrite: (path, mode = 0o666) => new SystemFile(path, WRITE_FLAGS, mode),
+  openWrite: (path) => new SystemFile(path, WRITE_FLAGS),
   // `existsSync` reports a file on a failed disk as missing, and the caller would then recreate it.
   exists: (path) => statOrNull(path) !== null,
   status(path) {
@@ -543,7 +548,10 @@ export const systemFiles: FileSystem = {
   list: (directory) =>
     Array.from(Deno.readDirSync(directory), ({ name, isDirectory }) => ({ name, isDirectory }))
       .sort((a, b) => a.name < b.name ? -1 : 1),
-  createDirectory: (path) => Deno.mkdirSync(path, { recursive: true }),
+  createDirectory(path) {
+    if (statOrNull(dirname(path)) === null) Deno.mkdirSync(dirname(path), { recursive: true });
+    Deno.mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY_MODE });
+  },
   syncDirectory(path) {
     const directory = openDirectory(path);
     try {

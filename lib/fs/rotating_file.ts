@@ -11,8 +11,6 @@ export interface RotatingFileOptions {
   readonly bytesMax: number;
   /** The maximum number of files, including the current one. */
   readonly filesMax: number;
-  /** Permissions of new files. */
-  readonly mode?: number;
   /** Called when a write fails, and not again until a write has succeeded. */
   readonly onFailure: (error: Error) => void;
 }
@@ -57,9 +55,9 @@ export class RotatingFile {
   /** Opens the file unless it is open. Unlike `write`, it throws if that fails. */
   open(): void {
     if (this.file !== null) return;
-    const { files, path, mode } = this.options;
+    const { files, path } = this.options;
     if (!files.exists(parentPath(path))) files.createDirectory(parentPath(path));
-    this.file = files.openWrite(path, mode);
+    this.file = files.openWrite(path);
     this.size = this.file.size();
   }
 

@@ -9,6 +9,7 @@ import { rmdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { SerialQueue } from "../async/serial_queue.ts";
 import { crc32c } from "../crypto/crc32c.ts";
+import { PRIVATE_DIRECTORY_MODE } from "../fs/file_permissions.ts";
 import {
   type ListedObject,
   type ListOptions,
@@ -60,11 +61,21 @@ async function syncDirectory(path: string): Promise<void> {
   await directory?.sync();
 }
 
-/** Creates a directory and its parents durably. */
-async function createDirectory(path: string): Promise<void> {
+/** Nodes with different users can share a store through its group, as far as their umask allows. */
+const FILE_MODE = 0o660;
+const DIRECTORY_MODE = 0o770;
+
+/** A root that the operator has not created is shared with no other user. Its parents are not the store's. */
+function modeOf(directory: string, root: string): number | undefined {
+  if (directory === root) return PRIVATE_DIRECTORY_MODE;
+  return directory.length > root.length ? DIRECTORY_MODE : undefined;
+}
+
+/** Creates a directory of the store in `root`, and its parents, durably. */
+async function createDirectory(path: string, root: string): Promise<void> {
   if ((await unlessAbsent(Deno.stat(path)))?.isDirectory) return;
-  if (dirname(path) !== path) await createDirectory(dirname(path));
-  await Deno.mkdir(path, { recursive: true });
+  if (dirname(path) !== path) await createDirectory(dirname(path), root);
+  await Deno.mkdir(path, { recursive: true, mode: modeOf(path, root) });
   await syncDirectory(dirname(path));
 }
 
@@ -107,7 +118,7 @@ export class DirectoryStore implements ObjectStore {
           if (condition && condition.version !== ((await this.read(key))?.version ?? null)) {
             throw conflictError(key);
           }
-          await createDirectory(dirname(path));
+          await createDirectory(dirname(path), this.root);
           await Deno.rename(temporary, path);
         });
         await syncDirectory(dirname(path));
@@ -213,8 +224,12 @@ export class DirectoryStore implements ObjectStore {
   private locked<T>(run: () => Promise<T>): Promise<T> {
     const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
     return this.lockQueue.run(async () => {
-      await createDirectory(this.staging);
-      using lock = await Deno.open(join(this.staging, LOCK_FILE), { write: true, create: true });
+      await createDirectory(this.staging, this.root);
+      using lock = await Deno.open(join(this.staging, LOCK_FILE), {
+        write: true,
+        create: true,
+        mode: FILE_MODE,
+      });
       while (!await lock.tryLock(true)) {
         this.checkOpen();
         if (performance.now() > deadlineMs) {
@@ -239,7 +254,7 @@ export class DirectoryStore implements ObjectStore {
 
   private async createTemporary(path: string): Promise<Deno.FsFile> {
     await this.removeAbandoned();
-    const file = await Deno.open(path, { write: true, createNew: true });
+    const file = await Deno.open(path, { write: true, createNew: true, mode: FILE_MODE });
     try {
       await file.lock(true);
       return file;

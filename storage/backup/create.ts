@@ -161,11 +161,11 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
 
 function writeSettings(
   { files, directory }: CreateOptions,
-  { bytes, hasCredentials, ...settings }: SourceSettings,
+  { bytes, hasCredentials: _, ...settings }: SourceSettings,
 ): SnapshotSettings {
   if (bytes === null) return settings;
   const path = joinPath(directory, SETTINGS_FILE);
-  const file = files.openWrite(path, hasCredentials ? 0o600 : undefined);
+  const file = files.openWrite(path);
   try {
     file.writeAt(bytes, 0);
     file.sync();

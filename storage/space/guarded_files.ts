@@ -71,8 +71,8 @@ export class GuardedFiles implements FileSystem {
     return this.open(path, () => this.files.openExisting(path));
   }
 
-  openWrite(path: string, mode?: number): FileHandle {
-    return this.open(path, () => this.files.openWrite(path, mode));
+  openWrite(path: string): FileHandle {
+    return this.open(path, () => this.files.openWrite(path));
   }
 
   exists(path: string): boolean {
