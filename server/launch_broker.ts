@@ -11,6 +11,7 @@ import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import { guardOpIds } from "../lib/os/op_id_guard.ts";
+import { readProcFile } from "../lib/os/proc_file.ts";
 import { Broker } from "./broker.ts";
 import { guardDynamicSecurity } from "./dynamic_security.ts";
 import { LOG_AREAS } from "../broker/configs/loggers.ts";
@@ -25,11 +26,13 @@ import { isLoopback } from "./http/request_origin.ts";
 import { explainCrash } from "./monitoring/memory_monitor.ts";
 import { completeProblem } from "../protocol/problems/problem.ts";
 import { runtimeProblems } from "./monitoring/runtime_health.ts";
+import { MountRecord } from "./startup/mount_record.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
 import { createDisks } from "./node_storage.ts";
 import { openDirectories } from "./open_directories.ts";
+import { restrictExistingData } from "./startup/private_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
 import type { Launcher } from "./service_process/node/launchers.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
@@ -72,6 +75,8 @@ export interface StartOptions {
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
   readonly batchExecutor?: () => BatchExecutor;
   readonly objectStore?: Environment["objectStore"];
+  /** Where the node records the mount point of its data, unless it has an identity file (default: nowhere). */
+  readonly stateDirectory?: string;
   /** Aborts startup during metadata catch-up or log recovery. It has no effect afterward. */
   readonly signal?: AbortSignal;
 }
@@ -92,12 +97,27 @@ export function launchBroker(options: StartOptions = {}): Promise<Broker> {
 
 /**
  * Runs every startup check that writes no file and binds no port. Returns the settings that have no
- * effect. Throws `ConfigError`.
+ * effect. Throws `ConfigError` or `DataMissingError`.
  */
 export async function checkStart(options: StartOptions): Promise<readonly IgnoredKey[]> {
-  const { security, ignored } = await prepareNode(options.config ?? {}, createEnvironment(options));
-  security.stop();
-  return ignored;
+  const environment = createEnvironment(options);
+  const node = await prepareNode(options.config ?? {}, environment);
+  node.security.stop();
+  mountRecordOf(node, options)?.requireMounted();
+  return node.ignored;
+}
+
+function mountRecordOf(
+  { config, settings }: NodeConfig,
+  { stateDirectory, logger = SILENT, ...options }: StartOptions,
+): MountRecord | null {
+  if (stateDirectory === undefined || config.string("takhin.identity.file") !== "") return null;
+  return new MountRecord({
+    stateDirectory,
+    directory: settings.metadataLogDir,
+    readProcFile: options.readProcFile ?? readProcFile,
+    logger,
+  });
 }
 
 function createEnvironment(options: StartOptions, onReleased?: () => void): Environment {
@@ -130,6 +150,12 @@ async function prepareNode(
 ): Promise<NodeConfig & { readonly security: NodeSecurity }> {
   const checked = checkNodeConfig(configs);
   checkReadOnlyConfig(checked.config);
+  if (checked.config.boolean("takhin.remote.read.only")) {
+    await (await import("./startup/source_security.ts")).checkSourceSecurity(
+      checked.config,
+      environment,
+    );
+  }
   checkMonitoringAddresses(checked.config, environment.httpAddress, environment.logger);
   // Before authentication, any API may have to be rejected immediately, which needs its handler.
   const usesSasl = checked.specs.some(({ securityProtocol }) => hasSasl(securityProtocol));
@@ -152,7 +178,8 @@ async function startNode(
   onReleased?: () => void,
 ): Promise<Broker> {
   const environment = createEnvironment(options, onReleased);
-  const { config, settings, specs, ignored, security } = await prepareNode(configs, environment);
+  const node = await prepareNode(configs, environment);
+  const { config, settings, specs, ignored, security } = node;
   for (const { key, reason, isNotable } of ignored) {
     if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
   }
@@ -163,6 +190,8 @@ async function startNode(
   config.onValidate(async (proposed, written) => await security.tls?.validate(proposed, written));
   const { clock, random } = environment;
   const disks = createDisks(config, environment, options.temporary === true);
+  const mountRecord = mountRecordOf(node, options);
+  mountRecord?.requireMounted();
   const directories = openDirectories(settings, {
     files: disks.files,
     random,
@@ -181,6 +210,9 @@ async function startNode(
         data: settings.logDirs,
       });
     }
+    mountRecord?.record(directories.metadataDirectoryId);
+    // A simulated file system has no modes.
+    if (environment.files === systemFiles) restrictExistingData(directories, environment.logger);
     explainCrash(directories.logDirectories, environment.logger);
     security.authorization.audit.requireWritable();
     disks.start(directories.logDirectories, directories.metadataDirectory);

@@ -7,6 +7,7 @@ import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import { DirectIo } from "../storage/remote/direct_io.ts";
 import { WorkerIo } from "../storage/remote/worker_io.ts";
 import type { Environment } from "./environment.ts";
+import { guardSourceReads } from "./startup/source_security.ts";
 
 export interface NodeTieringOptions
   extends Omit<ImporterOptions, "clock" | "random" | "logger" | "io" | "stats"> {
@@ -23,5 +24,6 @@ export function createTiering(options: NodeTieringOptions): Tiering | ReadOnlyTi
     ? new WorkerIo(location, stats.observe)
     : new DirectIo({ store: objectStore(stats.observe), files, clock, random });
   const all = { ...options, clock, random, logger, io, stats };
-  return config.boolean("takhin.remote.read.only") ? new ReadOnlyTiering(all) : new Tiering(all);
+  if (!config.boolean("takhin.remote.read.only")) return new Tiering(all);
+  return new ReadOnlyTiering({ ...all, io: guardSourceReads(io, all) });
 }

@@ -1,6 +1,7 @@
 /** The container image's switch, paths and files (ADR 31). */
 import { ConfigError } from "../../config/parse.ts";
 import { messageOf } from "../../lib/error_message.ts";
+import { readMountPoints } from "../../lib/os/mounts.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
 import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";
 
@@ -22,9 +23,6 @@ export function isContainer(environment: Environment): boolean {
 
 /** Certificates and credentials are far smaller than this. */
 const FILE_BYTES_MAX = 1024 * 1024;
-
-/** The index of the mount point in a line of `/proc/self/mountinfo`; see proc(5). */
-const MOUNT_POINT_FIELD = 4;
 
 /** The container's file system. `root` is the directory that represents `/`, for tests. */
 export class ImageFiles {
@@ -64,7 +62,6 @@ export class ImageFiles {
   }
 
   mountPoints(): ReadonlySet<string> {
-    const lines = readProcFile(this.resolve("/proc/self/mountinfo"))?.split("\n") ?? [];
-    return new Set(lines.map((line) => line.split(" ")[MOUNT_POINT_FIELD]));
+    return new Set(readMountPoints((path) => readProcFile(this.resolve(path))));
   }
 }

@@ -25,6 +25,7 @@ import { ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";
 import { configValues, type RawConfig } from "../config/sources.ts";
+import { stateDirectory } from "../config/state_directory.ts";
 import { isContainer } from "../container/image.ts";
 import { type NodeLog, nodeLog } from "./node_log.ts";
 import { printNodeError } from "./node_output.ts";
@@ -142,6 +143,7 @@ export async function runNode(
       config: configValues(rawConfig),
       logger,
       httpAddress: HTTP_ADDRESS,
+      stateDirectory: stateDirectory(),
       bootId: readProcFile("/proc/sys/kernel/random/boot_id"),
     }, () => warnIfChanged(rawConfig, reread, logger));
     if (broker !== null) {

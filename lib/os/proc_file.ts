@@ -4,7 +4,7 @@ import { libc, linuxLibc } from "./libc.ts";
 
 /** The size of one read, and the limit per file. */
 const READ_BYTES = 4096;
-const READ_BYTES_MAX = 256 * 1024;
+export const READ_BYTES_MAX = 256 * 1024;
 const READ_ONLY = 0;
 const WRITE_ONLY = 1;
 

@@ -91,7 +91,7 @@ export type SubdirectoryKind = "partition" | "delete" | "stray" | "future" | "fo
 /** The cache of tiered storage (`RemoteIndexCache` in Kafka), which is not a partition. */
 export const REMOTE_INDEX_CACHE = "remote-log-index-cache";
 
-function subdirectoryKind(name: string): SubdirectoryKind {
+export function subdirectoryKind(name: string): SubdirectoryKind {
   if (name === REMOTE_INDEX_CACHE || name.startsWith(`${CLUSTER_METADATA_TOPIC}-`)) {
     return "foreign";
   }

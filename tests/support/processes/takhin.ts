@@ -7,7 +7,7 @@
  */
 import { resolve } from "node:path";
 import { agedEnvironment } from "../aging/aged_environment.ts";
-import { EMPTY_CONFIG_HOME } from "../config_home.ts";
+import { EMPTY_CONFIG_HOME, TEST_STATE_HOME } from "../config_home.ts";
 import { type ProgramResult, runText } from "./run.ts";
 import { PROJECT, spawn, type SpawnOptions } from "./spawn.ts";
 
@@ -23,8 +23,12 @@ export const isPackagedProgram = packagedProgram !== undefined;
 /** The message that a node logs once it serves requests. */
 export const TAKHIN_READY = "takhin is ready";
 
-/** Hides the developer's profiles. */
-export const TAKHIN_ENV = { XDG_CONFIG_HOME: EMPTY_CONFIG_HOME, NO_COLOR: "1" } as const;
+/** Hides the developer's profiles, and keeps nodes from writing to the home directory. */
+export const TAKHIN_ENV = {
+  XDG_CONFIG_HOME: EMPTY_CONFIG_HOME,
+  XDG_STATE_HOME: TEST_STATE_HOME,
+  NO_COLOR: "1",
+} as const;
 
 /** Returns the command line of `deno task takhin` in a checkout. */
 export function sourceCommand(project: string): string[] {
