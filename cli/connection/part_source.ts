@@ -8,6 +8,7 @@ import { ConnectionError, type Node } from "../../client/cluster.ts";
 import { sendFetch, type TopicPartition } from "../../client/consumer/fetch.ts";
 import { EARLIEST, listOffsetsOn } from "../../client/consumer/reader.ts";
 import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
+import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { sleep } from "../../lib/async/clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import {
@@ -149,7 +150,14 @@ export class PartSource extends BrokerSource {
       const responses = await sendFetch(this.cluster, [...pending.values()], topicIds, options);
       for (const { topic, topicId, partitions } of responses) {
         for (const { partitionIndex, errorCode, highWatermark } of partitions) {
-          const name = `${names.get(topicId) ?? topic}-${partitionIndex}`;
+          const topicName = names.get(topicId) ?? topic;
+          const name = `${topicName}-${partitionIndex}`;
+          // Without an authorizer, only brokers may fetch these, so being in the ISR has to suffice.
+          const isDenied = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+          if (isDenied && CONNECT_TOPICS.includes(topicName)) {
+            pending.delete(name);
+            continue;
+          }
           if (errorCode === ErrorCode.OFFSET_NOT_AVAILABLE) continue;
           if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) continue;
           requireAvailable(errorCode, name);

@@ -10,6 +10,10 @@ export interface StoredTopic {
   readonly missingKeyIds: readonly string[];
 }
 
+export const HELD_CONNECTORS_WARNING =
+  "Connectors do not run until you run `takhin connector restart NAME` for each. If the original " +
+  "cluster still exists, point their configs at test systems instead.";
+
 const REASONS: Readonly<Record<Exclude<Backup["store"], "never">, string>> = {
   always: "The topic was empty, or had not been uploaded yet.",
   ifEncrypted:
@@ -40,5 +44,13 @@ export function snapshotWarnings(omitted: readonly string[], config: BrokerConfi
     const backup = findInternalTopic(name, config)?.backup;
     if (backup?.snapshot !== "needed") return [];
     return `The ${backup.contents} are omitted. To include them, add ${name} to --topics.`;
+  });
+}
+
+/** Names what a cluster lacks without these internal topics. */
+export function contentsOf(topics: readonly string[], config: BrokerConfig): string[] {
+  return topics.flatMap((name) => {
+    const backup = findInternalTopic(name, config)?.backup;
+    return backup?.snapshot === "optional" ? [] : backup?.contents ?? name;
   });
 }

@@ -128,10 +128,10 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredSnaps
     logDirectoryIds: [directoryId],
     bootstrap: bootstrapRecords(options.release),
     recordsVoter: options.isMultiNode ?? false,
-    records: (
-      image,
-      brokerEpoch,
-    ) => [...restoredRecords({ ...options, directoryId, brokerEpoch, image }), ...options.settings],
+    records: (image, brokerEpoch) => [
+      ...restoredRecords({ ...options, directoryId, brokerEpoch, image, nowMs: clock.now() }),
+      ...options.settings,
+    ],
   });
   const bootstrap = snapshotBytes(
     bootstrapRecords(options.release).map(encodeMetadataRecord),

@@ -1,6 +1,6 @@
 /**
  * Adapts a mirror's state to restored logs. An unpromoted topic remains a prefix of the source's log, so
- * it gets no transaction markers, and its copy resumes.
+ * it gets no transaction markers, and its copy can resume.
  */
 import type { MirrorTopic } from "../../config/mirror/model.ts";
 import type { Random } from "../../lib/random.ts";
@@ -54,13 +54,11 @@ export function highestOwnProducerId(
     : Math.max(nextProducerId, highestStored);
 }
 
-export function resumedMirrorWarnings(unpromotedCount: number): string[] {
+export function heldMirrorWarnings(unpromotedCount: number): string[] {
   if (unpromotedCount === 0) return [];
   return [
-    `${
-      pluralize(unpromotedCount, "mirror topic")
-    } will be read-only and follow the source, including ` +
-    "its deletion of records. Run `takhin mirror start` again to provide credentials and select topics, or " +
-    "`takhin mirror promote --force` if the source is lost.",
+    `${pluralize(unpromotedCount, "mirror topic")} will be read-only, and not copied. To follow ` +
+    "the source again, including its deletion of records, run `takhin mirror start`. To keep the " +
+    "restored records, run `takhin mirror promote --force`.",
   ];
 }

@@ -4,6 +4,7 @@ import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest
 import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/metadata_image.ts";
 import { restorePointRecords } from "../image/restore_point.ts";
+import { isUnpromoted } from "./snapshot_mirror.ts";
 
 /** The source may have assigned producer IDs after its backup. This gap skips them. */
 export const PRODUCER_ID_GAP = 1_000_000_000;
@@ -17,6 +18,7 @@ export interface RestoredRecordsOptions {
   readonly brokerEpoch: number;
   readonly directoryId: string;
   readonly image: MetadataImage;
+  readonly nowMs: number;
 }
 
 /**
@@ -39,10 +41,9 @@ export function restoredRecords(options: RestoredRecordsOptions): MetadataRecord
     id,
     endOffsets: partitions.map(({ endOffset }) => endOffset),
   }));
-  return [
-    ...records,
-    ...restorePointRecords(image, { id: options.directoryId, isCopy: false, topics: ends }),
-  ];
+  const { directoryId: id, nowMs } = options;
+  const hasMirror = topics.some(isUnpromoted);
+  return [...records, ...restorePointRecords(image, { id, topics: ends, nowMs, hasMirror })];
 }
 
 function configRecords(

@@ -2,14 +2,13 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import {
   CLEANUP_POLICY,
-  findInternalTopic,
+  CONNECT_CONFIGS_TOPIC,
   FIRST_SCHEMA_ID,
   SCHEMAS,
   SCHEMAS_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
 import { isMirrorKey } from "../../config/mirror/keys.ts";
-import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
@@ -29,9 +28,14 @@ import {
   EMPTY_IMAGE,
   type MetadataImage,
 } from "../image/metadata_image.ts";
-import { snapshotWarnings } from "./internal_topic_warnings.ts";
-import { highestOwnProducerId, resumedMirrorWarnings } from "./restored_mirror.ts";
+import {
+  contentsOf,
+  HELD_CONNECTORS_WARNING,
+  snapshotWarnings,
+} from "./internal_topic_warnings.ts";
+import { heldMirrorWarnings, highestOwnProducerId } from "./restored_mirror.ts";
 import { PRODUCER_ID_GAP } from "./restored_records.ts";
+import type { LiftedRetention } from "./restored_retention.ts";
 import {
   OFFSETS_RETENTION,
   publicSettingsOf,
@@ -40,9 +44,9 @@ import {
 import { firstSchemaIdAfter } from "./schema_ids.ts";
 import { usesScram } from "./scram_users.ts";
 import { isUnpromoted, mirrorSettingsRecords, withMirrorState } from "./snapshot_mirror.ts";
+import { planRetention } from "./snapshot_retention.ts";
 import { OMITTED_USERS, readSettings } from "./snapshot_settings.ts";
 import { highestSchemaIdInFiles } from "./source_settings.ts";
-import { preservingConfigs, topicDefaultsOf } from "./topic_defaults.ts";
 
 export interface SnapshotPlanOptions {
   readonly files: FileSystem;
@@ -53,6 +57,8 @@ export interface SnapshotPlanOptions {
   readonly selected: readonly SnapshotTopic[];
   /** The static configs of the restored node, as far as they are known. */
   readonly config: BrokerConfig;
+  /** Whether the node may start with a config file that the restore does not have. */
+  readonly isConfigUnknown: boolean;
   /** The credentials of `initial.users`, which apply if the snapshot has no users. */
   readonly initialUsers: readonly MetadataRecord[];
 }
@@ -64,8 +70,9 @@ export class SnapshotPlan {
   readonly nextProducerId: number;
   /** Null if the source had no schemas. */
   readonly firstSchemaId: number | null;
-  /** The records that retention deletes when the node starts. */
-  readonly expiring: { readonly topic: string; readonly records: number }[] = [];
+  readonly liftedRetention: LiftedRetention[] = [];
+  /** The configs that protect each topic's records, by topic name. */
+  readonly addedConfigs = new Map<string, Readonly<Record<string, string>>>();
   /** Names the state that the source had, and that the snapshot lacks. */
   readonly omitted: string[] = [];
   readonly hasTransactionOutcomes: boolean;
@@ -87,18 +94,16 @@ export class SnapshotPlan {
       ...this.planOffsetsRetention(),
       ...mirrorSettingsRecords(selected, image),
     ];
-    this.warnings.push(...resumedMirrorWarnings(selected.filter(isUnpromoted).length));
+    this.warnings.push(...heldMirrorWarnings(selected.filter(isUnpromoted).length));
+    if (selected.some(({ name }) => name === CONNECT_CONFIGS_TOPIC)) {
+      this.warnings.push(HELD_CONNECTORS_WARNING);
+    }
     this.groups = includesGroups(selected) ? manifest.groups ?? [] : [];
     this.nextProducerId = highestOwnProducerId(manifest.nextProducerId, producerIdMax + 1, random) +
       PRODUCER_ID_GAP;
     this.firstSchemaId = this.planSchemaId();
     this.topics = this.withSchemaId(selected.map((topic) => this.withRetention(topic)))
       .map((topic) => this.withEncryption(topic));
-    if (this.expiring.length === 0) return;
-    this.warnings.push(
-      "To keep those records, start the node with --set log.initial.task.delay.ms=86400000, " +
-        "and run `takhin topic alter NAME --config retention.ms=-1`.",
-    );
   }
 
   private warnOfOmissions(): void {
@@ -109,17 +114,15 @@ export class SnapshotPlan {
     if (includesGroups(selected) && manifest.groups === undefined) {
       warnings.push("The snapshot has no group configs; set them again with `takhin group alter`.");
     }
-    const unknown = selected.filter(({ configs, inheritedConfigs }) => {
-      const known = { ...inheritedConfigs, ...configs };
-      return known[CLEANUP_POLICY] === undefined ||
-        (known[CLEANUP_POLICY].includes("delete") && !("retention.ms" in known));
-    });
+    const unknown = selected.filter(({ configs, inheritedConfigs }) =>
+      !(CLEANUP_POLICY in { ...inheritedConfigs, ...configs })
+    );
     if (unknown.length > 0) {
       warnings.push(
-        `The inherited retention or cleanup policy of ${
+        `The inherited cleanup policy of ${
           pluralize(unknown.length, "topic")
-        } is unknown. ` +
-          "If the source set log.retention.* or log.cleanup.policy, start the node with those values.",
+        } is unknown. If the ` +
+          "source set log.cleanup.policy, start the node with that value.",
       );
     }
     const included = new Set(selected);
@@ -133,11 +136,7 @@ export class SnapshotPlan {
       return;
     }
     const { omitted, omittedTopics } = manifest.settings;
-    const contents = omittedTopics.flatMap((name) => {
-      const backup = findInternalTopic(name, config)?.backup;
-      return backup?.snapshot === "optional" ? [] : backup?.contents ?? name;
-    });
-    this.omitted.push(...omitted, ...contents);
+    this.omitted.push(...omitted, ...contentsOf(omittedTopics, config));
   }
 
   private planSettings(saved: readonly MetadataRecord[], image: MetadataImage): MetadataRecord[] {
@@ -182,45 +181,16 @@ export class SnapshotPlan {
   }
 
   private withRetention(topic: SnapshotTopic): SnapshotTopic {
-    const { name, inheritedConfigs = {} } = topic;
-    const possible = [topicDefaultsOf(this.defaults), topicDefaultsOf(this.options.config)];
-    const configs = {
-      ...topic.configs,
-      ...preservingConfigs(new Map(Object.entries(topic.configs)), inheritedConfigs, possible),
-    };
-    const config = new TopicConfig(new Map(Object.entries(configs)), this.defaults);
-    const records = isUnpromoted(topic) ? 0 : this.expiredRecords(topic, config);
-    if (records === 0) return { ...topic, configs };
-    const expired = `${pluralize(records, "record")} of ${name}`;
-    if ("retention.ms" in configs || "retention.ms" in inheritedConfigs) {
-      this.expiring.push({ topic: name, records });
-      this.warnings.push(
-        `retention.ms=${
-          config.number("retention.ms")
-        } will delete ${expired} when the node starts.`,
-      );
-      return { ...topic, configs };
+    const { snapshot: { segments }, config } = this.options;
+    const configured = new BrokerConfig(config.staticConfigs);
+    configured.setDynamic(this.defaults.dynamicDefaults, new Map());
+    const possible = [this.defaults, configured];
+    const { added, lifted } = planRetention(topic, { ...this.options, segments, possible });
+    if (Object.keys(added).length > 0) this.addedConfigs.set(topic.name, added);
+    if (Object.keys(lifted).length > 0) {
+      this.liftedRetention.push({ topic: topic.name, limits: lifted });
     }
-    this.warnings.push(
-      `Set retention.ms=-1 on ${name}, because its retention is unknown and the default would ` +
-        `delete ${pluralize(records, "record")}. Change it with \`takhin topic alter\`.`,
-    );
-    return { ...topic, configs: { ...configs, "retention.ms": "-1" } };
-  }
-
-  /** Retention deletes whole segments, oldest first. */
-  private expiredRecords({ partitions }: SnapshotTopic, config: TopicConfig): number {
-    const { snapshot, nowMs } = this.options;
-    const retentionMs = config.number("retention.ms");
-    if (retentionMs < 0 || !config.list(CLEANUP_POLICY).includes("delete")) return 0;
-    let expired = 0;
-    for (const partition of partitions) {
-      for (const { newestMs, records } of snapshot.segments.get(partition)!) {
-        if (nowMs - newestMs <= retentionMs) break;
-        expired += records;
-      }
-    }
-    return expired;
+    return { ...topic, configs: { ...topic.configs, ...added } };
   }
 
   private withEncryption(topic: SnapshotTopic): SnapshotTopic {

@@ -28,6 +28,8 @@ export interface SourceSettingsOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   readonly includesCredentials: boolean;
+  /** The topics that the operator has excluded by name. */
+  readonly excludedTopics?: readonly string[];
   /** Whether the settings are for a part of a cluster snapshot. */
   readonly isPart?: boolean;
   /** Called only if the schemas are encrypted. */
@@ -44,8 +46,10 @@ export async function readSourceSettings(
   for (let reads = 1;; reads++) {
     try {
       const image = readStoredImage(files, joinPath(metadataLogDir, `${CLUSTER_METADATA_TOPIC}-0`));
+      const settings = encodeSettings(image, includesCredentials);
       return {
-        ...encodeSettings(image, includesCredentials),
+        ...settings,
+        omitted: [...settings.omitted, ...describeExcluded(options, image)],
         omittedTopics: internalTopicNames(config).filter((name) =>
           image.topicsByName.has(name) && !topics.some((topic) => topic.name === name)
         ),
@@ -67,6 +71,19 @@ export async function readSourceSettings(
     }
     await backoff();
   }
+}
+
+/** Throws `SnapshotError` for a mistyped name, because the snapshot would have the topic that was meant. */
+function describeExcluded(
+  { excludedTopics = [], config }: SourceSettingsOptions,
+  image: MetadataImage,
+): string[] {
+  return excludedTopics.flatMap((name) => {
+    if (!image.topicsByName.has(name)) {
+      throw new SnapshotError(`--exclude-topic: topic ${name} not found`);
+    }
+    return internalTopicNames(config).includes(name) ? [] : `topic ${name}`;
+  });
 }
 
 function localSchemaId(

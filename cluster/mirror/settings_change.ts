@@ -32,6 +32,7 @@ import {
   mirrorTopicsOf,
 } from "../image/mirror_topics.ts";
 import { isReadOnlyCluster } from "../image/read_only_mode.ts";
+import { mirrorReleaseRecords } from "../image/restore_point.ts";
 import { MIRROR_PROBLEMS } from "./problems.ts";
 import { schemaIdJumpRecords } from "./schema_ids.ts";
 
@@ -53,7 +54,7 @@ export function settingsChangeRecords(edits: Edits, context: ControllerContext):
   if (records.length === 0 && !isStart) return [];
   if (values.size === 0) {
     requireAllPromoted(image);
-    return records.concat(stopRecords(image));
+    return records.concat(stopRecords(image), mirrorReleaseRecords(image));
   }
   const settings = decodeMirrorSettings(values);
   checkSettings(settings, image);
@@ -61,7 +62,7 @@ export function settingsChangeRecords(edits: Edits, context: ControllerContext):
   return records.concat(
     producerIdJumpRecords(context),
     schemaIdJumpRecords(image, context.random),
-    isStart ? startRecords(image, settings!) : [],
+    isStart ? [...startRecords(image, settings!), ...mirrorReleaseRecords(image)] : [],
   );
 }
 

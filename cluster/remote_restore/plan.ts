@@ -11,9 +11,9 @@ import { highestSchemaIdIn } from "../../protocol/records/schema_ids.ts";
 import { totalsOf } from "../../storage/remote/manifest.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import {
+  heldMirrorWarnings,
   highestOwnProducerId,
   restoredMirrorTopic,
-  resumedMirrorWarnings,
 } from "../backup/restored_mirror.ts";
 import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_settings.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
@@ -56,8 +56,8 @@ export interface PlanOptions extends SelectionOptions {
   readonly readsData?: boolean;
   /** Compacted topics that also lose the records before a lost object. */
   readonly staleKeyTopics?: readonly string[];
-  /** Whether topics with expired records get unlimited retention. */
-  readonly keepsExpired?: boolean;
+  /** Whether the node may start with a config file that the restore does not have. */
+  readonly isConfigUnknown?: boolean;
   readonly checked?: CheckedObjects;
 }
 
@@ -160,7 +160,7 @@ function adaptMirrorTopics(draft: ImageDraft, topics: readonly PlannedTopic[]): 
     return mirrorTopicRecords(image, name, restored);
   }));
   const unpromoted = topics.filter(({ name }) => awaitsPromotion(mirrorTopicOf(image, name)));
-  draft.warnings.push(...resumedMirrorWarnings(unpromoted.length));
+  draft.warnings.push(...heldMirrorWarnings(unpromoted.length));
 }
 
 function requireSecrets(checkpoint: Checkpoint, { mayDropSecrets }: PlanOptions): void {

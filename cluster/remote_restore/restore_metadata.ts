@@ -2,6 +2,7 @@
  * Builds the metadata of a restored cluster. Only the restored node is registered, and it is the
  * only member of every ISR. The other brokers start empty, and join the ISRs as they catch up.
  */
+import type { Clock } from "../../lib/async/clock.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
 import { PRODUCER_ID_GAP } from "../backup/restored_records.ts";
@@ -10,8 +11,8 @@ import { areDirectoriesAssigned, partitionRecordVersion } from "../features.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { type Incarnation, incarnationRecords } from "../image/incarnation.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
+import { mirrorSettingsOf } from "../image/mirror_topics.ts";
 import { restorePointRecords } from "../image/restore_point.ts";
-import { storeIdOf } from "./checkpoint.ts";
 import type { RestorePlan } from "./plan.ts";
 import type { LogsRestoration } from "./restore_logs.ts";
 import type { PlannedTopic } from "./topic_plan.ts";
@@ -25,7 +26,7 @@ export interface RestoredMetadataOptions {
   readonly directoryId: string;
   /** The SCRAM credentials of `initial.users`, which apply if no user is restored. */
   readonly initialUsers: readonly MetadataRecord[];
-  readonly mayFenceRunning?: boolean;
+  readonly clock: Clock;
 }
 
 /** Returns all records but the feature levels and the registration of the node. */
@@ -49,7 +50,7 @@ export function restoredMetadata(options: RestoredMetadataOptions): MetadataReco
 }
 
 function restorePoint(
-  { plan, restored, directoryId, mayFenceRunning }: RestoredMetadataOptions,
+  { plan, restored, directoryId, clock }: RestoredMetadataOptions,
 ): MetadataRecord[] {
   const topics = plan.topics.map(({ name, id, partitions }) => ({
     name,
@@ -63,8 +64,13 @@ function restorePoint(
         : []
     ),
   }));
-  const isCopy = mayFenceRunning || plan.checkpoint.origin?.storeId !== storeIdOf(plan.config);
-  return restorePointRecords(plan.image, { id: directoryId, isCopy, topics });
+  const hasMirror = mirrorSettingsOf(plan.image) !== null;
+  return restorePointRecords(plan.image, {
+    id: directoryId,
+    topics,
+    nowMs: clock.now(),
+    hasMirror,
+  });
 }
 
 /**

@@ -1,39 +1,34 @@
-/** Keeps the effective retention of restored topics, and predicts which records expire at startup. */
+/** The parts of keeping restored records that are specific to an object store. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { TOPIC_SYNONYMS } from "../../config/topic/topic_configs.ts";
-import { sumOf } from "../../lib/collections/sum.ts";
-import type { LogConfig } from "../../storage/log/log_config.ts";
+import { type LogConfig, staysLocal } from "../../storage/log/log_config.ts";
+import {
+  type LiftedRetention,
+  type RetainedUnit,
+  UNLIMITED,
+} from "../backup/restored_retention.ts";
 import type { Recovery } from "./partition/recovery.ts";
 
-export const UNLIMITED_RETENTION = { "retention.ms": "-1", "retention.bytes": "-1" } as const;
+type Limits = LiftedRetention["limits"];
 
-export interface Expiry {
-  readonly baseOffset: number;
-  readonly nextOffset: number;
-  readonly logBytes: number;
+export const UNLIMITED_RETENTION = { "retention.ms": UNLIMITED, "retention.bytes": UNLIMITED };
+
+export function retainedUnitsOf({ entries }: Recovery): RetainedUnit[] {
+  return entries.filter(({ logBytes }) => logBytes > 0).map((entry) => ({
+    newestMs: entry.maxTimestamp >= 0 ? entry.maxTimestamp : entry.uploadedMs,
+    bytes: entry.logBytes,
+  }));
 }
 
-/** Returns the oldest records that are beyond the retention time or size, or null if none is. */
-export function expiryOf(
-  { entries, manifest }: Recovery,
-  config: LogConfig,
-  nowMs: number,
-): Expiry | null {
-  const { retentionMs, retentionBytes } = config;
-  if (!config.delete) return null;
-  const totalBytes = sumOf(entries, (each) => each.logBytes);
-  let nextOffset = 0;
-  let logBytes = 0;
-  for (const entry of entries) {
-    const timeMs = entry.maxTimestamp >= 0 ? entry.maxTimestamp : entry.uploadedMs;
-    const isOld = retentionMs >= 0 && nowMs - timeMs > retentionMs;
-    const isExcess = retentionBytes >= 0 &&
-      totalBytes - logBytes - entry.logBytes >= retentionBytes;
-    if (!isOld && !isExcess) break;
-    nextOffset = entry.nextOffset;
-    logBytes += entry.logBytes;
-  }
-  return logBytes === 0 ? null : { baseOffset: manifest.startOffset, nextOffset, logBytes };
+/** Local retention follows the total by default, so lifting that alone would let the disks fill up. */
+export function localLimitsFor(lifted: Limits, config: LogConfig): Record<string, string> {
+  if (config.remote === null || staysLocal(config)) return {};
+  const ms = String(config.remote.localRetentionMs);
+  const bytes = String(config.remote.localRetentionBytes);
+  return {
+    ...lifted["retention.ms"] === ms && { "local.retention.ms": ms },
+    ...lifted["retention.bytes"] === bytes && { "local.retention.bytes": bytes },
+  };
 }
 
 export interface UnrecordedTopic {
@@ -50,16 +45,18 @@ export interface UnrecordedTopic {
 export function limitsToLift(
   { overrides, wouldExpire, wasCompacted }: UnrecordedTopic,
   config: BrokerConfig,
-): Record<string, string> {
+): Limits {
   type Key = keyof typeof TOPIC_SYNONYMS;
   const isSetIn = (values: ReadonlyMap<string, string>, key: Key): boolean =>
     TOPIC_SYNONYMS[key]!.some(({ name }) => values.has(name));
   const isKnown = (key: Key): boolean => overrides.has(key) || isSetIn(config.dynamicDefaults, key);
-  if (wasCompacted && !isKnown("cleanup.policy")) return UNLIMITED_RETENTION;
+  if (wasCompacted && !isKnown("cleanup.policy")) {
+    return { "retention.ms": null, "retention.bytes": null };
+  }
   const isTimeTrusted = !wouldExpire && isSetIn(config.staticConfigs, "retention.ms");
   const isSizeTrusted = !wouldExpire || !isSetIn(config.staticConfigs, "retention.bytes");
   return {
-    ...!isKnown("retention.ms") && !isTimeTrusted && { "retention.ms": "-1" },
-    ...!isKnown("retention.bytes") && !isSizeTrusted && { "retention.bytes": "-1" },
+    ...!isKnown("retention.ms") && !isTimeTrusted && { "retention.ms": null },
+    ...!isKnown("retention.bytes") && !isSizeTrusted && { "retention.bytes": null },
   };
 }

@@ -1,40 +1,17 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../storage/log/log_config.ts";
 import { entry } from "../../storage/testing/manifest_entries.ts";
 import { recoveryOf } from "../testing/recoveries.ts";
-import { expiryOf, limitsToLift, type UnrecordedTopic } from "./retention.ts";
+import { limitsToLift, retainedUnitsOf, type UnrecordedTopic } from "./retention.ts";
 
-Deno.test("expiryOf: the oldest objects expire by size, by timestamp, or else by upload time", () => {
-  // Each object has 10 bytes. At time 100, they are 100 ms old, 50 ms old by upload, and 80 ms old.
+Deno.test("retainedUnitsOf: an object's time is its timestamp, or else its upload time", () => {
   const entries = [0, -1, 20].map((maxTimestamp, i) => ({
     ...entry(i, i + 1),
     maxTimestamp,
     uploadedMs: 50,
   }));
-  const cases: { reason: string; limits: Partial<LogConfig>; expired: number }[] = [
-    { reason: "there is no limit", limits: {}, expired: 0 },
-    { reason: "the first is at the limit", limits: { retentionMs: 100 }, expired: 0 },
-    { reason: "the first is too old", limits: { retentionMs: 99 }, expired: 1 },
-    { reason: "the second retains the third", limits: { retentionMs: 50 }, expired: 1 },
-    { reason: "the second's upload is too old", limits: { retentionMs: 49 }, expired: 3 },
-    { reason: "no time is retained", limits: { retentionMs: 0 }, expired: 3 },
-    { reason: "two objects would be too few", limits: { retentionBytes: 21 }, expired: 0 },
-    { reason: "two objects are enough", limits: { retentionBytes: 20 }, expired: 1 },
-    { reason: "no bytes are retained", limits: { retentionBytes: 0 }, expired: 3 },
-    {
-      reason: "the cleanup policy does not delete",
-      limits: { retentionMs: 0, retentionBytes: 0, delete: false },
-      expired: 0,
-    },
-  ];
-  for (const { reason, limits, expired } of cases) {
-    const config = { ...DEFAULT_LOG_CONFIG, retentionMs: -1, ...limits };
-    const expiry = expired === 0
-      ? null
-      : { baseOffset: 0, nextOffset: expired, logBytes: 10 * expired };
-    assertEquals(expiryOf(recoveryOf(entries), config, 100), expiry, reason);
-  }
+  const units = retainedUnitsOf(recoveryOf([{ ...entries[0], logBytes: 0 }, ...entries]));
+  assertEquals(units, [0, 50, 20].map((newestMs) => ({ newestMs, bytes: 10 })));
 });
 
 interface LiftCase {
@@ -94,7 +71,7 @@ Deno.test("limitsToLift: a limit that the old cluster may not have had deletes n
     const topic = { overrides: set(), wouldExpire: false, wasCompacted: false, ...facts };
     assertEquals(
       Object.entries(limitsToLift(topic, config)),
-      lifted.map((key) => [key, "-1"]),
+      lifted.map((key) => [key, null]),
       reason,
     );
   }

@@ -1,10 +1,18 @@
 /** Plans the records and the retention of the selected topics. It only reads. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { findInternalTopic } from "../../config/internal_topics.ts";
+import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { sumOf } from "../../lib/collections/sum.ts";
-import { type LogConfig, staysLocal } from "../../storage/log/log_config.ts";
+import { type LogConfig, logConfigOf, staysLocal } from "../../storage/log/log_config.ts";
 import { partitionPrefix } from "../../storage/remote/layout.ts";
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
+import {
+  hasDeletePolicy,
+  type LiftedRetention,
+  limitsAtRisk,
+  pinnedRetention,
+  unlimitedConfigs,
+} from "../backup/restored_retention.ts";
 import {
   preservingConfigs,
   type TopicDefaults,
@@ -18,7 +26,7 @@ import { mapConcurrently } from "./concurrently.ts";
 import type { ImageDraft } from "./image_draft.ts";
 import { recoverPartition, type Recovery, type RecoveryOptions } from "./partition/recovery.ts";
 import type { RestoredPlacement } from "./placement.ts";
-import { type Expiry, expiryOf, limitsToLift, UNLIMITED_RETENTION } from "./retention.ts";
+import { limitsToLift, localLimitsFor, retainedUnitsOf } from "./retention.ts";
 import { hasRecords } from "./selection.ts";
 import type { PartitionWithManifest } from "./store_contents.ts";
 
@@ -37,6 +45,7 @@ export interface PlannedTopic {
   readonly config: LogConfig;
   /** The topic configs that the restore adds to protect the records. */
   readonly addedConfigs: Readonly<Record<string, string>>;
+  readonly liftedLimits: LiftedRetention["limits"];
   /** The encryption keys that its records require. */
   readonly keyIds: readonly string[];
   readonly partitions: readonly PlannedPartition[];
@@ -49,7 +58,6 @@ export interface PlannedPartition {
   readonly objects: PartitionObjects;
   /** Null if the partition has never been tiered. */
   readonly recovery: Recovery | null;
-  readonly expiry: Expiry | null;
 }
 
 export interface TopicPlanOptions extends Omit<RecoveryOptions, "isCompacted" | "dropsStaleKeys"> {
@@ -62,7 +70,7 @@ export interface TopicPlanOptions extends Omit<RecoveryOptions, "isCompacted" | 
   /** Returns the old broker's defaults, if the topic's checkpoint has them. */
   readonly recordedDefaults: (topicId: string) => TopicDefaults | undefined;
   readonly staleKeyTopics?: readonly string[];
-  readonly keepsExpired?: boolean;
+  readonly isConfigUnknown?: boolean;
 }
 
 export class TopicPlanner {
@@ -99,8 +107,7 @@ export class TopicPlanner {
     }
     const all = topics.flatMap((topic) => topic.partitions.map((_, index) => ({ topic, index })));
     await mapConcurrently(all, ({ topic, index }) => this.recover(topic, index));
-    for (const topic of topics) this.preventExpiry(topic);
-    return topics.map((topic) => this.plan(topic));
+    return topics.map((topic) => this.plan(topic, this.keepRecords(topic)));
   }
 
   private configure(topic: string, configs: Readonly<Record<string, string>>): void {
@@ -128,28 +135,32 @@ export class TopicPlanner {
     return partitions.flatMap((_, i) => this.recoveries.get(partitionPrefix(name, id, i)) ?? []);
   }
 
-  private preventExpiry(topic: TopicImage): void {
-    const { draft, config, clock, keepsExpired, recordedDefaults } = this.options;
+  /** Returns the limits that it has lifted. */
+  private keepRecords(topic: TopicImage): LiftedRetention["limits"] {
+    const { draft, config, clock, isConfigUnknown, recordedDefaults } = this.options;
     const { id, name } = topic;
     const recoveries = this.recoveriesOf(topic);
-    const logConfig = this.configs.of(name);
-    if (!logConfig.delete || recoveries.every(({ entries }) => entries.length === 0)) return;
-    const wouldExpire = recoveries.some((each) => expiryOf(each, logConfig, clock.now()) !== null);
-    if (wouldExpire && keepsExpired) return this.configure(name, UNLIMITED_RETENTION);
-    if (recordedDefaults(id) !== undefined) return;
-    const wasCompacted = recoveries.some(({ manifest }) => manifest.rewrite.timeMs > 0);
+    if (recoveries.every(({ entries }) => entries.length === 0)) return {};
+    const recorded = recordedDefaults(id);
     const overrides = this.overrides.get(name)!;
-    const lifted = limitsToLift({ overrides, wouldExpire, wasCompacted }, config);
-    if (Object.keys(lifted).length === 0) return;
-    this.configure(name, lifted);
-    draft.warnings.push(
-      `The old retention of topic ${name} is unknown, because an earlier version wrote the checkpoint. ` +
-        `It is unlimited until you run \`takhin topic alter ${name} --config retention.ms=MS\`.`,
-    );
+    if (isConfigUnknown) this.configure(name, pinnedRetention(overrides, recorded ?? {}));
+    // Unlike its log's config, this has the retention that a mirror topic gets when it is promoted.
+    const topicConfig = new TopicConfig(draft.configsOf(name), config);
+    if (!hasDeletePolicy(topicConfig)) return {};
+    const atRisk = limitsAtRisk(recoveries.map(retainedUnitsOf), topicConfig, clock.now());
+    const wouldExpire = Object.keys(atRisk).length > 0;
+    const wasCompacted = recoveries.some(({ manifest }) => manifest.rewrite.timeMs > 0);
+    const lifted = {
+      ...atRisk,
+      ...recorded === undefined && limitsToLift({ overrides, wouldExpire, wasCompacted }, config),
+    };
+    const local = localLimitsFor(lifted, logConfigOf(topicConfig, config));
+    this.configure(name, { ...unlimitedConfigs(lifted), ...local });
+    return lifted;
   }
 
-  private plan(topic: TopicImage): PlannedTopic {
-    const { io, clock, draft, placement, newestImage } = this.options;
+  private plan(topic: TopicImage, liftedLimits: LiftedRetention["limits"]): PlannedTopic {
+    const { io, draft, placement, newestImage } = this.options;
     const { id, name } = topic;
     const config = this.configs.of(name);
     const entries = this.recoveriesOf(topic).flatMap((each) => each.entries);
@@ -162,8 +173,7 @@ export class TopicPlanner {
         recovery?.manifest.writer.leaderEpoch ?? 0,
         recovery?.manifest.epochs.at(-1)?.epoch ?? 0,
       );
-      const expiry = recovery && expiryOf(recovery, config, clock.now());
-      return { replicas: placement.replicasOf(partition), leaderEpoch, objects, recovery, expiry };
+      return { replicas: placement.replicasOf(partition), leaderEpoch, objects, recovery };
     });
     const overrides = this.overrides.get(name)!;
     return {
@@ -173,6 +183,7 @@ export class TopicPlanner {
       addedConfigs: Object.fromEntries(
         [...draft.configsOf(name)].filter(([key, value]) => overrides.get(key) !== value),
       ),
+      liftedLimits,
       records: config.remote === null ? "none" : staysLocal(config) ? "downloaded" : "tiered",
       logBytes: sumOf(entries, ({ logBytes }) => logBytes),
       keyIds: [...new Set(entries.flatMap(({ keyIds }) => keyIds))],

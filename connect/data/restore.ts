@@ -9,7 +9,7 @@ export interface Restore {
   readonly previousId?: string;
   /** Where the restored logs ended, by topic and partition. It omits topics that were created later. */
   readonly endOffsets: ReadonlyMap<string, readonly number[]>;
-  /** Whether an operator has created, changed or restarted the connector since the restore. */
+  /** Whether an operator has created the connector since the restore, or has started it despite its task's own checks. */
   readonly isConfirmed: boolean;
 }
 

@@ -26,6 +26,12 @@ const ATTEMPTS_MAX = 50;
 
 export type ConfigStoreOptions = Omit<SequencedTopicOptions, "reader">;
 
+export interface StartOffsets {
+  readonly latest: number;
+  /** Null if there is none, or if an earlier version wrote the latest. */
+  readonly previous: number | null;
+}
+
 export class ConfigStore {
   private readonly state = new Map<string, StoredConnector>();
   private readonly failures = new Map<string, string>();
@@ -54,9 +60,19 @@ export class ConfigStore {
     return this.state;
   }
 
-  /** Returns the offset of the record from which one of `connectors` was read. */
-  offsetOf(connector: StoredConnector): number {
-    return this.offsets.get(connector)!;
+  /** Returns where the last two records that started tasks of one of `connectors` are in the topic. */
+  startsOf(connector: StoredConnector): StartOffsets {
+    const { latest, previous } = connector.starts ?? {};
+    return { latest: latest ?? this.offsets.get(connector)!, previous: previous ?? null };
+  }
+
+  /** A change that starts no task, such as a pause, must not end the hold after a restore. */
+  private withStarts(next: StoredConnector): StoredConnector {
+    const current = this.state.get(next.name);
+    if (current?.id !== next.id) return next;
+    const { latest, previous } = this.startsOf(current);
+    const isStart = next.generation !== current.generation;
+    return { ...next, starts: isStart ? { latest: null, previous: latest } : { latest, previous } };
   }
 
   /** The reason for each connector whose record this node cannot read. They are not in `connectors`. */
@@ -88,7 +104,8 @@ export class ConfigStore {
         const next = compute(this.state);
         const isUnchanged = next === (this.state.get(name) ?? null) && !this.failures.has(name);
         if (next === undefined || isUnchanged) return next;
-        const records = [connectorRecord(name, next), changeRecord(crypto.randomUUID())];
+        const stored = next && this.withStarts(next);
+        const records = [connectorRecord(name, stored), changeRecord(crypto.randomUUID())];
         if (await this.topic.append(records, sequence)) return next;
       }
       throw new KafkaError(

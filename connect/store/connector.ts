@@ -61,6 +61,11 @@ export interface StoredConnector {
   readonly dismissed?: readonly string[];
   /** The IDs of the resource that it claims. The first is derived from `config`, the others from its validation. */
   readonly claimIds?: readonly string[];
+  /**
+   * The offsets in the config topic of the last two records that started tasks. `latest` is null if
+   * it is this record. `ConfigStore` sets it on each change, and earlier versions omit it.
+   */
+  readonly starts?: { readonly latest: number | null; readonly previous: number | null };
   /** Set while a node modifies the offsets. Other changes wait until it is removed, or until the Unix time. */
   readonly offsetLock?: { readonly holder: string; readonly expiresMs: number };
 }

@@ -1,4 +1,5 @@
 /** A node's Kafka Connect runtime. It loads nothing but this file until Connect is used in the cluster. */
+import { restorePointOf } from "../../cluster/image/restore_point.ts";
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import type { OwnerCredential } from "../../connect/store/connector.ts";
@@ -56,6 +57,11 @@ export class NodeConnect implements ConnectHost {
 
   async fenceTasks(connector: string, taskCount: number): Promise<void> {
     await (await import("./cluster_operations.ts")).fenceTasks(this.node, connector, 0, taskCount);
+  }
+
+  async holdOffset(): Promise<number> {
+    const { image } = this.node.services;
+    return (await import("./restore_checks.ts")).holdOffsetOf(restorePointOf(image), image);
   }
 
   taskReports(): Promise<ClusterTaskReports> {

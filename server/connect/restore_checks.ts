@@ -12,6 +12,7 @@ import {
   restartCommand,
   type Restore,
 } from "../../connect/data/restore.ts";
+import type { StartOffsets } from "../../connect/store/config_store.ts";
 import type { OffsetPartition, SourceOutput } from "../../connect/store/offset_records.ts";
 
 const LISTED_PROBLEMS_MAX = 5;
@@ -20,25 +21,39 @@ const UNKNOWN_OUTPUT = "it is unknown whether its topics have all records up to 
 
 const nameOf = ({ topic, partition }: SourceOutput): string => `${topic}-${partition}`;
 
-/**
- * Returns the restore as a task sees it. `configOffset` is that of the connector's latest config
- * record. Throws `FatalError` if the connector may still be running in the original cluster.
- */
+function endOffsetsOf({ topics }: RestorePoint, image: MetadataImage): Restore["endOffsets"] {
+  const remaining = topics.filter((topic) => image.topicsById.has(topic.id));
+  return new Map(remaining.map((topic) => [topic.name, topic.endOffsets]));
+}
+
+function configsEndOf(endOffsets: Restore["endOffsets"]): number {
+  return endOffsets.get(CONNECT_CONFIGS_TOPIC)?.[0] ?? 0;
+}
+
+/** See `ConnectHost.holdOffset`. */
+export function holdOffsetOf(point: RestorePoint | null, image: MetadataImage): number {
+  return point?.isCopy ? configsEndOf(endOffsetsOf(point, image)) : 0;
+}
+
+/** Returns the restore as a task sees it. Throws `FatalError` if the connector is held. */
 export function checkRestoredConnector(
-  { id, previousId, isCopy, topics }: RestorePoint,
+  point: RestorePoint,
   image: MetadataImage,
   connector: string,
-  configOffset: number,
+  starts: StartOffsets,
 ): Restore {
-  const remaining = topics.filter((topic) => image.topicsById.has(topic.id));
-  const endOffsets = new Map(remaining.map((topic) => [topic.name, topic.endOffsets]));
-  const isConfirmed = configOffset >= (endOffsets.get(CONNECT_CONFIGS_TOPIC)?.[0] ?? 0);
-  if (isConfirmed || !isCopy) return { id, previousId, endOffsets, isConfirmed };
-  throw new FatalError(
-    "This cluster was restored from a copy of its object store, or while the original cluster was " +
-      "running, so both might use the connector's external system. In a rehearsal, change the " +
-      `config to a test system. If the original cluster is gone, run ${restartCommand(connector)}.`,
-  );
+  if (starts.latest < holdOffsetOf(point, image)) {
+    throw new FatalError(
+      "This cluster was restored from a backup, and its original may still use the connector's " +
+        "external system. In a rehearsal, change the config to a test system. If the original " +
+        `cluster is gone, run ${restartCommand(connector)}.`,
+    );
+  }
+  const endOffsets = endOffsetsOf(point, image);
+  // The start that ends the hold confirms nothing, because the task has not run its own checks yet.
+  const offset = point.isCopy ? starts.previous ?? starts.latest : starts.latest;
+  const isConfirmed = offset >= configsEndOf(endOffsets);
+  return { id: point.id, previousId: point.previousId, endOffsets, isConfirmed };
 }
 
 /** Throws `FatalError` unless the restored topics end where the source's restored offsets expect. */

@@ -1,12 +1,13 @@
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import type { RestoredTopic } from "../../cluster/image/restore_point.ts";
-import { CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
+import { CONNECT_CONFIGS_TOPIC, CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
 import { FatalError } from "../../connect/data/errors.ts";
 import { OffsetPartition, offsetRecord, outputRecord } from "../../connect/store/offset_records.ts";
-import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { imageOf, topicImage } from "../../coordinator/testing/images.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../lib/testing/assert.ts";
 import { seeds } from "../../lib/testing/runs.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { checkRestoredSource } from "./restore_checks.ts";
+import { checkRestoredConnector, checkRestoredSource } from "./restore_checks.ts";
 
 const OFFSET = offsetRecord("c", { partition: {}, offset: { n: 1 } });
 
@@ -70,4 +71,20 @@ Deno.test("a restored source stops at a missing topic, a hole or unknown output,
 Deno.test("a restored source resumes after the records of another connector in its partition", () => {
   const records = [OFFSET, outputRecord("c", 0, "a-1-0", 5), outputRecord("d", 0, "a-1-0", 9)];
   assertEquals(verdict(records, { endOffsets: [11] }), "");
+});
+
+Deno.test("the first start after a restore ends a connector's hold, and the second confirms it", () => {
+  const topic = topicImage(CONNECT_CONFIGS_TOPIC, CONNECT_CONFIGS_TOPIC, [[0]]);
+  const topics = [{ name: topic.name, id: topic.id, endOffsets: [10] }];
+  const isConfirmed = (latest: number, previous: number | null, isCopy = true) =>
+    checkRestoredConnector({ id: "r", isCopy, topics }, imageOf([topic]), "c", { latest, previous })
+      .isConfirmed;
+  assertThrows(() => isConfirmed(9, 2), FatalError, "`takhin connector restart c`");
+  assertEquals([isConfirmed(10, 9), isConfirmed(12, 10), isConfirmed(10, null)], [
+    false,
+    true,
+    true,
+  ]);
+  // Connectors that an earlier release has restored keep running after an upgrade.
+  assertEquals([isConfirmed(9, null, false), isConfirmed(10, 9, false)], [false, true]);
 });

@@ -107,7 +107,7 @@ export class Supervisor implements TaskRuntime {
     const { image } = this.node.services;
     const point = restorePointOf(image);
     if (point === null) return undefined;
-    return checkRestoredConnector(point, image, connector.name, this.configs.offsetOf(connector));
+    return checkRestoredConnector(point, image, connector.name, this.configs.startsOf(connector));
   }
 
   async readOffsets(connector: string): Promise<SourceOffset[]> {
@@ -206,7 +206,7 @@ export class Supervisor implements TaskRuntime {
     }
   }
 
-  /** After a restore, any write of a connector is treated as the operator's confirmation. */
+  /** After a restore, a node of 0.4.0 treats any write of a connector as the operator's confirmation. */
   private awaitsConfirmation(connector: StoredConnector): boolean {
     try {
       return this.checkRestore(connector)?.isConfirmed === false;

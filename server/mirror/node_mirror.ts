@@ -3,7 +3,9 @@ import { openSource } from "../../client/mirror/source_client.ts";
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import { mirrorCredentialsOf, mirrorSettingsOf } from "../../cluster/image/mirror_topics.ts";
+import { isMirrorHeld } from "../../cluster/image/restore_point.ts";
 import { membershipOf } from "../../config/membership.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
 import type { MirrorReport } from "../../protocol/mirror_report.ts";
 import type { MirrorContext, MirrorLoop, MirrorNode } from "./context.ts";
 import { RecordCopier } from "./records/record_copier.ts";
@@ -25,8 +27,15 @@ const CONTROLLER_LOOPS: readonly CreateLoop[] = [(context) => new MetadataCopier
 
 function connectionOf(image: MetadataImage) {
   const { source, sourceClusterId } = mirrorSettingsOf(image)!;
-  return { source, sourceClusterId, credentials: mirrorCredentialsOf(image) };
+  const credentials = mirrorCredentialsOf(image);
+  return { source, sourceClusterId, credentials, isHeld: isMirrorHeld(image) };
 }
+
+/** Following the source would delete the restored records that it no longer has. */
+const rejectWhileHeld: Connect = () =>
+  Promise.reject(
+    new Error('the cluster was restored from a backup; to resume, run "takhin mirror start" again'),
+  );
 
 export class NodeMirror {
   readonly monitor: MirrorMonitor;
@@ -41,7 +50,8 @@ export class NodeMirror {
 
   private startLoops(): void {
     const { connection, node: { services, environment, serviceHost } } = this;
-    const { clock, random, connect, logger } = environment;
+    const { clock, random, logger } = environment;
+    const connect = connection.isHeld ? rejectWhileHeld : environment.connect;
     const context: MirrorContext = {
       services,
       environment,
@@ -58,9 +68,9 @@ export class NodeMirror {
 
   onImage(image: MetadataImage, changes: ImageChanges): void {
     const before = this.connection;
-    const { source, sourceClusterId, credentials } = this.connection = connectionOf(image);
+    const { source, sourceClusterId, credentials, isHeld } = this.connection = connectionOf(image);
     const isSame = source === before.source && sourceClusterId === before.sourceClusterId &&
-      credentials === before.credentials;
+      credentials === before.credentials && isHeld === before.isHeld;
     if (isSame) return this.loops.forEach((loop) => loop.onImage(image, changes));
     this.stop();
     this.startLoops();

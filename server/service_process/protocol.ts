@@ -165,6 +165,7 @@ export interface NodeCalls {
 
   createConnectTopics(): Promise<void>;
   runConnectJob(caller: CallerRef, job: unknown): Promise<unknown>;
+  connectHoldOffset(): Promise<number>;
   fenceConnectTasks(connector: string, taskCount: number): Promise<void>;
   connectCredentialOf(caller: CallerRef): Promise<OwnerCredential>;
   connectTaskReports(): Promise<ClusterTaskReports>;

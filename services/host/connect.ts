@@ -53,6 +53,8 @@ export interface ConnectHost {
   credentialOf(caller: Caller): Promise<OwnerCredential>;
   /** Fences the producers of a source connector's tasks, and aborts their open transactions. */
   fenceTasks(connector: string, taskCount: number): Promise<void>;
+  /** After a restore, a connector whose last start is below this offset of the config topic does not run. */
+  holdOffset(): Promise<number>;
   /** Returns the tasks of all brokers. */
   taskReports(): Promise<ClusterTaskReports>;
 }

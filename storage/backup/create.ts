@@ -6,7 +6,7 @@
  * which the broker computes in one event loop iteration, and the pinned files are trimmed to the
  * records that were committed then. If a concurrent change interferes, the next round retries and
  * reuses the files that are already pinned. The source of a cluster snapshot's part instead fixes
- * the end offsets before the first round (ADR 84).
+ * the end offsets before the first round (ADR 84). The remote records of tiered topics are added last.
  */
 import {
   CLEANUP_POLICY,
@@ -30,6 +30,7 @@ import {
 } from "./manifest.ts";
 import { listAllSegments, type PartitionFile } from "./partition_files.ts";
 import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
+import { type RemoteTopicsOptions, withRemoteRecords } from "./remote_topics.ts";
 import { fillDirectory } from "./target_directory.ts";
 import { hasRemoteStorage } from "./tiered_topics.ts";
 import {
@@ -113,6 +114,9 @@ export interface CreateOptions {
   readonly files: FileSystem;
   readonly random: Random;
   readonly source: SnapshotSource;
+  /** Topics of the source to omit. */
+  readonly excludedTopics?: readonly string[];
+  readonly store?: RemoteTopicsOptions["store"];
   readonly logDirs: readonly string[];
   /** The destination directory, which must be empty or not exist. */
   readonly directory: string;
@@ -133,8 +137,8 @@ export interface CreatedSnapshot {
 
 /**
  * Creates a snapshot. Throws `SnapshotError` if the directory is unusable or the partitions keep
- * changing, and `CorruptPartitionError` if a log is corrupt. Errors of the source and the file
- * system are propagated. On any error, the partial snapshot is removed.
+ * changing, `CorruptPartitionError` if a log is corrupt, and `RemoteRecordsError`. Errors of the
+ * source and the file system are propagated. On any error, the partial snapshot is removed.
  */
 export async function createSnapshot(options: CreateOptions): Promise<CreatedSnapshot> {
   const { files, directory, logDirs, source, about } = options;
@@ -146,16 +150,24 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
       `${directory} is not empty; choose an empty or new directory for the snapshot`,
     );
   return await fillDirectory({ ...options, isOwn, notEmptyError }, async () => {
-    const created = await creator.run();
+    const local = await creator.run();
     // Fetched after the end offsets, so it is above every producer ID in the snapshot.
     const nextProducerId = await source.nextProducerId();
-    const { topics } = created;
+    const { topics } = local;
     const groups = includesGroups(topics) ? await source.groups() : undefined;
     const read = await options.readSettings?.(topics);
     const offsetsRetentionMinutes = groups && await source.offsetsRetentionMinutes?.();
     const settings = read && writeSettings(options, { ...read, offsetsRetentionMinutes });
-    writeManifest(files, directory, { ...about, nextProducerId, topics, groups, settings });
-    return created;
+    // The download can take hours, so the settings are read before it.
+    const { topics: completed, downloadedBytes } = await withRemoteRecords(topics, options);
+    writeManifest(files, directory, {
+      ...about,
+      nextProducerId,
+      topics: completed,
+      groups,
+      settings,
+    });
+    return { ...local, topics: completed, copiedBytes: local.copiedBytes + downloadedBytes };
   });
 }
 
@@ -316,9 +328,14 @@ class SnapshotCreator {
     }
   }
 
+  private async includedTopics(): Promise<SourceTopic[]> {
+    const { source, excludedTopics = [] } = this.options;
+    return (await source.topics()).filter(({ name }) => !excludedTopics.includes(name));
+  }
+
   private async tryPoint(): Promise<SnapshotPoint> {
     const { source, onStep, onBytes } = this.options;
-    const before = await source.topics();
+    const before = await this.includedTopics();
     this.unpinAllExcept(before);
     let bytes = 0;
     onBytes?.(bytes, null);
@@ -338,7 +355,7 @@ class SnapshotCreator {
     const starts = await source.startOffsets(before);
     const stable = await source.endOffsets(before);
     const ends = await source.highWatermarks(before);
-    const topics = await source.topics();
+    const topics = await this.includedTopics();
     requireUnchanged(before, topics);
     for (const [topic, partition] of listPartitions(topics)) {
       const pinned = this.partition(topic, partition);

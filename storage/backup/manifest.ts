@@ -50,7 +50,8 @@ export interface SnapshotPartition {
   readonly startOffset: number;
   /**
    * The log start offset of a tiered partition, if it is below `startOffset`. The records in between
-   * were only in the object store, and are not in the snapshot.
+   * are only in the object store. Snapshots of 0.4.0 and earlier lack them, and later ones never
+   * have this field.
    */
   readonly remoteStartOffset?: number;
   /** The first offset that is not in the snapshot. */
@@ -123,7 +124,10 @@ export interface SnapshotManifest {
   /** Absent in snapshots of earlier releases. */
   readonly settings?: SnapshotSettings;
   /** Present in one broker's part of a cluster snapshot. The names are sorted, and absent for all topics. */
-  readonly part?: { readonly selectedTopics?: readonly string[] };
+  readonly part?: {
+    readonly selectedTopics?: readonly string[];
+    readonly excludedTopics?: readonly string[];
+  };
 }
 
 /** Writes the manifest, which completes the snapshot. */
@@ -221,8 +225,11 @@ function parseManifest(json: Field): SnapshotManifest {
 }
 
 function parsePart(json: Field): SnapshotManifest["part"] {
-  if (!json.has("selectedTopics")) return {};
-  return { selectedTopics: json.get("selectedTopics").list().map((name) => name.text()) };
+  const names = (field: string): string[] => json.get(field).list().map((name) => name.text());
+  return {
+    ...json.has("selectedTopics") && { selectedTopics: names("selectedTopics") },
+    ...json.has("excludedTopics") && { excludedTopics: names("excludedTopics") },
+  };
 }
 
 function parseSettings(json: Field): SnapshotSettings {

@@ -71,11 +71,26 @@ export function combineParts(
   topicNames: readonly string[] | null,
 ): CombinedSnapshot {
   if (parts.length === 1 && parts[0].manifest.part === undefined) {
-    return { ...parts[0], dropped: [], losses: [], warnings: [] };
+    const topics = parts[0].manifest.topics.filter(({ name }) =>
+      topicNames?.includes(name) ?? true
+    );
+    return { ...parts[0], dropped: [], losses: remoteLosses(topics), warnings: [] };
   }
   requireOneSet(parts);
   requireOnePartPerBroker(parts);
   return new SnapshotSet(files, parts, topicNames).combine();
+}
+
+function remoteLosses(topics: readonly SnapshotTopic[]): string[] {
+  return topics.flatMap(({ name, partitions }) => {
+    const offsets = sumOf(
+      partitions,
+      ({ startOffset, remoteStartOffset = startOffset }) => startOffset - remoteStartOffset,
+    );
+    if (offsets <= 0) return [];
+    return `${name} lacks its oldest ${pluralize(offsets, "offset")}, because an earlier release ` +
+      "omitted the records in the object store";
+  });
 }
 
 function requireOneSet(parts: readonly SnapshotPart[]): void {
@@ -99,10 +114,13 @@ function requireOneSet(parts: readonly SnapshotPart[]): void {
           "specify the parts of one backup",
       );
     }
-    if (String(part.selectedTopics) !== String(first.manifest.part!.selectedTopics)) {
+    const { selectedTopics, excludedTopics } = first.manifest.part!;
+    const hasSameTopics = String(part.selectedTopics) === String(selectedTopics) &&
+      String(part.excludedTopics) === String(excludedTopics);
+    if (!hasSameTopics) {
       throw new SnapshotError(
         `${directory} and ${first.directory} were created for different topics; create all ` +
-          "parts with the same --topics or --all-topics",
+          "parts with the same --topics, --all-topics, --exclude-topic and --without-secrets",
       );
     }
   }
@@ -209,7 +227,7 @@ class SnapshotSet {
       producerIdMax: Math.max(...parts.map(({ producerIdMax }) => producerIdMax)),
       segments,
       dropped: this.dropped,
-      losses: [...this.losses()],
+      losses: [...this.losses(), ...remoteLosses(topics)],
       warnings: [
         ...this.dropWarnings(),
         ...this.deletionWarnings(),
@@ -272,11 +290,14 @@ class SnapshotSet {
     const sorted = replicas.toSorted(({ partition: a }, { partition: b }) =>
       a.endOffset - b.endOffset || a.startOffset - b.startOffset
     );
+    // During an upgrade, only some brokers' parts have the remote records.
+    const complete = sorted.filter(({ partition }) => partition.remoteStartOffset === undefined);
+    const candidates = complete.length > 0 ? complete : sorted;
     // A record above the stable offset may be dropped, or belong to a transaction that is aborted.
-    const unaffected = sorted.find(({ partition }) =>
+    const unaffected = candidates.find(({ partition }) =>
       partition.compactedOffsetMax! <= cut.stableOffset
     );
-    const replica = unaffected ?? sorted[0];
+    const replica = unaffected ?? candidates[0];
     const { partition, hasGaps, lastEpoch } = this.truncate(topic.name, replica, cut);
     const name = `${topic.name}-${partition.partition}`;
     const { startOffset, remoteStartOffset = startOffset } = partition;
@@ -331,7 +352,7 @@ class SnapshotSet {
       const { length, leaderEpoch, ...counts } = this.measurePrefix(path, endOffset);
       lastEpoch = leaderEpoch;
       const last = segments.pop()!;
-      segments.push({ ...last, ...counts });
+      segments.push({ ...last, ...counts, bytes: length });
       return { ...file, length };
     });
     const records = sumOf(segments, (segment) => segment.records);

@@ -1,4 +1,4 @@
-/** A snapshot has only the local segments of a tiered topic, and is restored without tiered storage. */
+/** A tiered topic is restored from a snapshot with all of its records, and without tiered storage. */
 import type { SnapshotTopic } from "./manifest.ts";
 
 /** The topic configs that only have a meaning with an object store. */

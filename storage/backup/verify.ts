@@ -20,6 +20,7 @@ import {
 export interface VerifiedSegment {
   readonly records: number;
   readonly markers: number;
+  readonly bytes: number;
   /** The time that retention uses, as Unix time in milliseconds. */
   readonly newestMs: number;
 }
@@ -135,7 +136,7 @@ class PartitionCheck {
     for (const problem of inspected.problems) this.problem(file.name, problem);
     const { records, markers, timestampMax } = inspected;
     const newestMs = timestampMax >= 0 ? timestampMax : this.files.status(path)!.modifiedMs;
-    this.segments.push({ records, markers, newestMs });
+    this.segments.push({ records, markers, bytes: inspected.length, newestMs });
     this.records += records;
     this.producerIdMax = Math.max(this.producerIdMax, inspected.producerIdMax);
   }

@@ -155,7 +155,7 @@ function restoreOptions(
     checkpointKey: args.text("checkpoint"),
     acceptsLoss: args.has("accept-loss"),
     staleKeyTopics: args.texts("drop-stale-keys"),
-    keepsExpired: args.has("keep-expired"),
+    isConfigUnknown: !args.has("config"),
     readsData: args.has("read-data"),
     mayFenceRunning: args.has("force"),
     checked: new CheckedObjects(),
@@ -250,7 +250,6 @@ export const remoteRestore: Command = {
       repeated: true,
       summary: "In this compacted topic, also omit the records before a lost object",
     },
-    "keep-expired": { summary: "Give unlimited retention to topics whose records would expire" },
     "read-data": {
       summary: "Check the checksums of all objects (default: if the store has at most 1 GiB)",
     },

@@ -1,4 +1,5 @@
 /** Prints what `remote restore` will do, and what it has done. */
+import type { LiftedRetention } from "../../../cluster/backup/restored_retention.ts";
 import type { RestorePlan } from "../../../cluster/remote_restore/plan.ts";
 import type { RestoreResult } from "../../../cluster/remote_restore/restore.ts";
 import type { PlannedPartition, PlannedTopic } from "../../../cluster/remote_restore/topic_plan.ts";
@@ -7,6 +8,7 @@ import { printable } from "../../../lib/text/printable.ts";
 import { printLine } from "../../format/output.ts";
 import { sizeText } from "../../format/size.ts";
 import { table } from "../../format/table.ts";
+import { printLiftedRetention } from "../retention_report.ts";
 import { warningsOf } from "./restore_warnings.ts";
 import { timeWithAge } from "./store.ts";
 
@@ -28,6 +30,11 @@ function byPartition(
   );
 }
 
+function liftedRetentionOf({ topics }: RestorePlan): LiftedRetention[] {
+  return topics.filter(({ liftedLimits }) => Object.keys(liftedLimits).length > 0)
+    .map(({ name, liftedLimits }) => ({ topic: name, limits: liftedLimits }));
+}
+
 export function planJson(plan: RestorePlan, groupWarnings: readonly string[] = []): object {
   return {
     checkpoint: plan.checkpoint.key,
@@ -44,7 +51,7 @@ export function planJson(plan: RestorePlan, groupWarnings: readonly string[] = [
       addedConfigs,
     })),
     missing: byPartition(plan, ({ recovery }) => recovery?.losses ?? []),
-    expiring: byPartition(plan, ({ expiry }) => expiry === null ? [] : [expiry]),
+    liftedRetention: liftedRetentionOf(plan),
     cutTransactions: byPartition(plan, ({ recovery }) => recovery?.cutTransactions ?? []),
     warnings: [...warningsOf(plan), ...groupWarnings],
   };
@@ -75,8 +82,9 @@ export function printPlan(plan: RestorePlan): void {
     return configs.length === 0 ? [] : `  ${name}: ${configs.join(" ")}`;
   });
   if (added.length > 0) {
-    printLine(`\nTopic configs that are added to keep the retention:\n${added.join("\n")}`);
+    printLine(`\nTopic configs that are added to keep the records:\n${added.join("\n")}`);
   }
+  printLiftedRetention(liftedRetentionOf(plan));
   const warnings = warningsOf(plan).map((each) => printable(each));
   if (warnings.length > 0) printLine(`\n${warnings.map((each) => `Warning: ${each}`).join("\n")}`);
 }

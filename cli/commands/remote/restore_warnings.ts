@@ -1,18 +1,21 @@
 /** Describes everything that a restore loses or changes, and the remedies. */
-import { storeWarnings } from "../../../cluster/backup/internal_topic_warnings.ts";
+import {
+  HELD_CONNECTORS_WARNING,
+  storeWarnings,
+} from "../../../cluster/backup/internal_topic_warnings.ts";
 import { generationOfCheckpoint } from "../../../cluster/remote_restore/checkpoint.ts";
 import { lossText, mayHaveStaleKeys } from "../../../cluster/remote_restore/obstacles.ts";
 import type { RestorePlan } from "../../../cluster/remote_restore/plan.ts";
 import type { PlannedTopic } from "../../../cluster/remote_restore/topic_plan.ts";
+import { CONNECT_CONFIGS_TOPIC } from "../../../config/internal_topics.ts";
 import { MANIFEST_NAME, STORE_KEY } from "../../../storage/remote/layout.ts";
-import { sizeText } from "../../format/size.ts";
 
 /** Without these, the restored cluster would be less protected than the old one. */
 const SECURITY_SETTING =
   /^(?:authorizer\.|super\.users|listener\.name\.|sasl\.|ssl\.|takhin\.encryption\.)/;
 
 function partitionWarnings(topic: PlannedTopic, index: number): string[] {
-  const { recovery, expiry, objects } = topic.partitions[index];
+  const { recovery, objects } = topic.partitions[index];
   if (recovery === null) return [];
   const log = `${topic.name}-${index}`;
   const warnings = recovery.losses.map((loss) =>
@@ -46,14 +49,6 @@ function partitionWarnings(topic: PlannedTopic, index: number): string[] {
       : "may lack records";
     warnings.push(
       `The committed transaction of producer ${producerId} at offset ${firstOffset} of ${log} ${effect}.`,
-    );
-  }
-  if (expiry !== null) {
-    warnings.push(
-      `Offsets ${expiry.baseOffset} to ${expiry.nextOffset - 1} of ${log} (${
-        sizeText(expiry.logBytes)
-      }) ` +
-        "are beyond the topic's retention, and expire when the node starts. To keep them, restore with --keep-expired.",
     );
   }
   return warnings;
@@ -109,6 +104,9 @@ export function warningsOf(plan: RestorePlan): string[] {
   const stored = topics.map(({ name, logBytes, keyIds }) => (
     { name, logBytes, missingKeyIds: keyIds.filter((id) => missingKeyIds.includes(id)) }
   ));
+  const hasConnectors = topics.some(({ name, logBytes }) =>
+    name === CONNECT_CONFIGS_TOPIC && logBytes > 0
+  );
   return [
     ...sourceWarnings(plan),
     ...secretsWarnings(plan),
@@ -120,6 +118,7 @@ export function warningsOf(plan: RestorePlan): string[] {
     ),
     ...plan.metadataWarnings,
     ...storeWarnings(stored, plan.config),
+    ...hasConnectors ? [HELD_CONNECTORS_WARNING] : [],
     ...topics.flatMap((topic) => topic.partitions.flatMap((_, i) => partitionWarnings(topic, i))),
     ...skippedDirectories.map((each) =>
       `${each} is not restored. It stays in the object store. An earlier --checkpoint may have it.`

@@ -59,6 +59,11 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
+/** Sends no request. Throws `StoreError` if the location is invalid. */
+export async function openIo(location: StoreLocation): Promise<DirectIo> {
+  return new DirectIo({ ...SYSTEM, store: retryingStore(await openStore(location), sleep) });
+}
+
 /** Reports a failure of the store on one line, with its URL. */
 export async function withStore<T>(
   config: BrokerConfig,
@@ -67,8 +72,7 @@ export async function withStore<T>(
   const location = remoteStoreOf(config);
   if (location === null) throw new ArgumentError("specify the object store with --url");
   try {
-    const store = retryingStore(await openStore(location), sleep);
-    const io = new DirectIo({ ...SYSTEM, store });
+    const io = await openIo(location);
     return await use(io, location).finally(() => io.close());
   } catch (error) {
     throw error instanceof StoreError ? new InputError(`${location.url}: ${error.message}`) : error;

@@ -57,7 +57,7 @@ Deno.test("snapshot: creates, verifies and restores a snapshot of selected topic
   );
   assertEquals([done.code, done.err], [0, ""]);
   assertStringIncludes(done.out, ": 1 topic, 2 partitions, 2 records; ");
-  assertEquals(lines(done.out)[1], `${restored} is now the data directory of node 3 in cluster c.`);
+  assertEquals(lines(done.out)[2], `${restored} is now the data directory of node 3 in cluster c.`);
 });
 
 Deno.test("snapshot: a restore of selected topics takes them from several parts", async () => {

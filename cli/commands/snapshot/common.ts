@@ -7,6 +7,7 @@ import { systemRandom } from "../../../lib/random.ts";
 import { MalformedFileError } from "../../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../../storage/manager/log_directory.ts";
 import { SnapshotError } from "../../../storage/backup/create.ts";
+import { RemoteRecordsError } from "../../../storage/backup/remote_topics.ts";
 import { CorruptPartitionError } from "../../../storage/backup/trim_partition.ts";
 import { ExitCode, onlyArgument, PROGRAM } from "../../command.ts";
 import { printError } from "../../format/output.ts";
@@ -16,6 +17,7 @@ export const SYSTEM = { files: systemFiles, clock: systemClock, random: systemRa
 const EXPECTED_ERRORS = [
   SnapshotError,
   CorruptPartitionError,
+  RemoteRecordsError,
   MalformedFileError,
   DirectoryUnusableError,
 ];

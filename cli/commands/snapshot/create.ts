@@ -1,11 +1,13 @@
 /** `snapshot create`: writes a point-in-time backup of topics to a directory. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { snapshotWarnings } from "../../../cluster/backup/internal_topic_warnings.ts";
+import { contentsOf, snapshotWarnings } from "../../../cluster/backup/internal_topic_warnings.ts";
 import { readSourceSettings } from "../../../cluster/backup/source_settings.ts";
 import { StoppedNode } from "../../../cluster/backup/stopped_node.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
+import { remoteStoreOf } from "../../../config/remote_store.ts";
 import { type NodeSettings, nodeSettings } from "../../../config/node_settings.ts";
 import { ArgumentError, Arguments } from "../../../lib/text/args.ts";
+import { hideUrlCredentials } from "../../../lib/text/url_credentials.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../../../lib/fs/file_lock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
@@ -19,6 +21,7 @@ import {
 } from "../../../storage/manager/meta_properties.ts";
 import {
   CLUSTER_REMEDY,
+  type CreateOptions,
   createSnapshot,
   SnapshotError,
   type SnapshotSource,
@@ -36,19 +39,13 @@ import { printJson } from "../../format/result.ts";
 import { PartSource } from "../../connection/part_source.ts";
 import { BrokerSource } from "../../connection/snapshot_source.ts";
 import { VERSION } from "../../../lib/version.ts";
-import { namedTopics, reportingFailures, SYSTEM } from "./common.ts";
-import { bytesText, formatSummary, printOmitted, topicsJson } from "./summary.ts";
+import { openIo } from "../remote/store.ts";
+import { reportingFailures, SYSTEM } from "./common.ts";
+import { topicSelection } from "./selection.ts";
+import { bytesText, formatSummary, topicsJson } from "./summary.ts";
 
 /** The backoff before a running broker's files are checked again. */
 const BACKOFF_MS = 10;
-
-/** Returns the selected topics, or null for all. Throws `ArgumentError`. */
-function selectedTopics(args: Arguments): string[] | null {
-  if (args.has("topics") === args.has("all-topics")) {
-    throw new ArgumentError("specify either --topics or --all-topics");
-  }
-  return namedTopics(args);
-}
 
 /** Returns the configuration, including the log directories, of the node to back up. */
 function sourceConfigFrom(args: Arguments): BrokerConfig {
@@ -101,7 +98,7 @@ async function requireSameCluster(cluster: ClusterClient, owner: MetaProperties)
 
 /** Takes the snapshot from the running broker or, if the node is stopped, from its directories. */
 async function create(args: Arguments): Promise<number> {
-  const topicNames = selectedTopics(args);
+  const { selected: topicNames } = topicSelection(args);
   const directory = args.text("to");
   if (directory === undefined) {
     throw new ArgumentError("--to is required: the directory to write the snapshot to");
@@ -165,6 +162,18 @@ async function create(args: Arguments): Promise<number> {
   }
 }
 
+/** A broker that has remote records has a store, even if this command lacks the config that enables it. */
+function sourceStore(
+  { staticConfigs }: BrokerConfig,
+  cleanup: DisposableStack,
+): CreateOptions["store"] {
+  const enabled = new Map(staticConfigs).set("remote.log.storage.system.enable", "true");
+  const location = remoteStoreOf(new BrokerConfig(enabled));
+  if (location === null) return undefined;
+  const open = async () => cleanup.adopt(await openIo(location), (io) => io.close());
+  return { url: hideUrlCredentials(location.url), open };
+}
+
 async function takeSnapshot(
   args: Arguments,
   source: SnapshotSource,
@@ -180,22 +189,29 @@ async function takeSnapshot(
     ...nodeSettings(config),
     config,
     nodeId,
+    excludedTopics: args.texts("exclude-topic"),
     // A snapshot of selected topics is often handed to others.
     includesCredentials: args.has("all-topics") && !args.has("without-secrets"),
     isPart: args.has("part"),
     loadCipher: () => new NodeEncryption(config, { ...SYSTEM, logger: silentLog }).cipher,
     backoff: () => new Promise<void>((resolve) => setTimeout(resolve, BACKOFF_MS)),
   };
-  const part = args.has("part") ? { selectedTopics: namedTopics(args)?.sort() } : undefined;
+  const { selected, excluded: excludedTopics } = topicSelection(args);
+  const part = args.has("part")
+    ? { selectedTopics: selected?.toSorted(), ...excludedTopics.length > 0 && { excludedTopics } }
+    : undefined;
+  using cleanup = new DisposableStack();
   const created = await withProgress((onStep, onBytes) =>
     createSnapshot({
       ...options,
       source,
+      excludedTopics,
+      store: sourceStore(config, cleanup),
       directory,
       about: { createdAt, clusterId, nodeId, programVersion: VERSION, part },
       async readSettings(topics) {
         const settings = await readSourceSettings(options, topics);
-        warnings.push(...settingsWarnings(settings, config));
+        warnings.push(...settingsWarnings(settings, config, selected === null));
         return settings;
       },
       onStep,
@@ -213,7 +229,6 @@ async function takeSnapshot(
     return ExitCode.OK;
   }
   printLine(`Snapshot ${directory}: ${formatSummary(created.topics)}; ${bytesText(created)}.`);
-  printOmitted(created.topics);
   for (const warning of warnings) printLine(warning);
   return ExitCode.OK;
 }
@@ -221,9 +236,12 @@ async function takeSnapshot(
 function settingsWarnings(
   { omitted, omittedTopics, hasCredentials }: SourceSettings,
   config: BrokerConfig,
+  isAllTopics: boolean,
 ): string[] {
-  const warnings = snapshotWarnings(omittedTopics, config);
-  if (omitted.length > 0) warnings.push(`The snapshot omits: ${omitted.join(", ")}.`);
+  // With --all-topics, an internal topic is omitted only on request.
+  const warnings = isAllTopics ? [] : snapshotWarnings(omittedTopics, config);
+  const missing = [...omitted, ...isAllTopics ? contentsOf(omittedTopics, config) : []];
+  if (missing.length > 0) warnings.push(`The snapshot omits: ${missing.join(", ")}.`);
   if (hasCredentials) {
     warnings.push(
       `${SETTINGS_FILE} has credential hashes; keep it private, or use --without-secrets.`,
@@ -239,6 +257,11 @@ export const snapshotCreate: Command = {
   options: {
     topics: { value: "NAME,...", repeated: true, summary: "Topics to include" },
     "all-topics": { summary: "Include all topics, even internal ones like __consumer_offsets" },
+    "exclude-topic": {
+      value: "NAME",
+      repeated: true,
+      summary: "Omit this topic from --all-topics",
+    },
     to: { value: "DIR", summary: "Snapshot directory; must be empty or not exist (required)" },
     part: { summary: "Create this broker's part of a cluster snapshot" },
     ...CONNECT_OPTIONS,
@@ -248,7 +271,7 @@ export const snapshotCreate: Command = {
     },
     ...CONFIG_OPTIONS,
     "without-secrets": {
-      summary: "Omit SCRAM users and API keys from --all-topics",
+      summary: "Omit SCRAM users, API keys and connectors",
     },
     offline: { summary: "Fail unless the broker is stopped" },
     json: JSON_OPTION,
@@ -259,6 +282,7 @@ export const snapshotCreate: Command = {
     "If the node is stopped and --bootstrap-server is not set, it reads the directories " +
     "directly.",
     "With --part, it includes the broker's in-sync replicas, and briefly delays transaction commits.",
+    "The remote records of tiered topics are downloaded, with the broker's configuration.",
     "Closed segments are hard-linked instead of copied if DIR is on the same file system.",
     "If it is interrupted, DIR has no manifest and cannot be restored. Delete it and start again.",
   ].join("\n"),

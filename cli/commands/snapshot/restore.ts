@@ -26,8 +26,9 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine, warnOfInterruption, withProgress } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { printable } from "../../../lib/text/printable.ts";
+import { printLiftedRetention } from "../retention_report.ts";
 import { namedTopics, reportingFailures, snapshotDirectories, SYSTEM } from "./common.ts";
-import { bytesText, formatSummary, printOmitted, topicsJson } from "./summary.ts";
+import { bytesText, formatSummary, topicsJson } from "./summary.ts";
 import { verifyWithProgress } from "./verify.ts";
 
 /** The default of `--node-id`. It matches a node that starts without any configuration. */
@@ -49,7 +50,7 @@ async function readRestorable(
   const { losses, warnings } = snapshot;
   if (losses.length > 0 && !args.has("accept-loss")) {
     throw new SnapshotError(
-      `${losses.join("; ")}; restore other parts or other --topics, or add --accept-loss`,
+      `${losses.join("; ")}; restore another snapshot or other --topics, or add --accept-loss`,
     );
   }
   return { ...snapshot, warnings: [...warnings, ...losses.map((loss) => `${loss}.`)] };
@@ -123,6 +124,7 @@ function printNextSteps({ isMultiNode, controller }: RestoreTarget): void {
 }
 
 function planRestore(
+  args: Arguments,
   snapshot: CombinedSnapshot,
   selected: readonly SnapshotTopic[],
   config: BrokerConfig,
@@ -134,6 +136,7 @@ function planRestore(
     snapshot,
     selected,
     config,
+    isConfigUnknown: !args.has("config"),
     initialUsers: initialUserRecords(
       parseInitialUsers(config.string("initial.users")),
       systemRandom,
@@ -154,7 +157,7 @@ async function restore(args: Arguments): Promise<number> {
   const { cipher } = new NodeEncryption(config, { ...SYSTEM, logger: silentLog });
   const snapshot = await readRestorable(args, directories);
   const topics = restoredTopics(snapshot.manifest.topics, names);
-  const plan = planRestore(snapshot, topics, config);
+  const plan = planRestore(args, snapshot, topics, config);
   warnOfInterruption(`a node cannot use ${dataDirectory}; delete it and start again`);
   const targets = [dataDirectory, target.controller?.directory ?? []].flat();
   const restoreOwners = targets.map(preserveOwner);
@@ -174,7 +177,7 @@ async function restore(args: Arguments): Promise<number> {
   );
   for (const restoreOwner of restoreOwners) restoreOwner();
   const { createdAt } = snapshot.manifest;
-  const { omitted, expiring, firstSchemaId } = plan;
+  const { omitted, liftedRetention, firstSchemaId } = plan;
   const warnings = [...snapshot.warnings, ...plan.warnings, ...restored.warnings];
   if (args.has("json")) {
     const about = { directory: dataDirectory, nodeId, clusterId, createdAt };
@@ -185,7 +188,8 @@ async function restore(args: Arguments): Promise<number> {
       warnings,
       omitted,
       dropped: snapshot.dropped,
-      expiring,
+      addedConfigs: Object.fromEntries(plan.addedConfigs),
+      liftedRetention,
       firstSchemaId,
     });
     return ExitCode.OK;
@@ -193,7 +197,6 @@ async function restore(args: Arguments): Promise<number> {
   printLine(
     `Restored the snapshot of ${createdAt}: ${formatSummary(topics)}; ${bytesText(restored)}.`,
   );
-  printOmitted(topics);
   for (const warning of warnings) printLine(warning);
   printChanges(plan, restored);
   printLine(
@@ -205,7 +208,7 @@ async function restore(args: Arguments): Promise<number> {
 }
 
 function printChanges(
-  { omitted, firstSchemaId }: SnapshotPlan,
+  { omitted, firstSchemaId, addedConfigs, liftedRetention }: SnapshotPlan,
   { abortedTransactions, offsetResets }: RestoredSnapshot,
 ): void {
   if (omitted.length > 0) printLine(`The snapshot omits: ${omitted.join(", ")}.`);
@@ -221,6 +224,13 @@ function printChanges(
   for (const change of changes.slice(0, CHANGES_SHOWN_MAX)) printLine(printable(change));
   const others = changes.length - CHANGES_SHOWN_MAX;
   if (others > 0) printLine(`Made ${pluralize(others, "similar change")}; --json lists all.`);
+  if (addedConfigs.size > 0) {
+    printLine(
+      `Added configs to ${pluralize(addedConfigs.size, "topic")}, so that the node's retention ` +
+        "and cleanup defaults do not apply; `takhin topic describe` shows them.",
+    );
+  }
+  printLiftedRetention(liftedRetention);
 }
 
 function restoredTopics(
@@ -262,7 +272,7 @@ export const snapshotRestore: Command = {
       summary: "New data directory for that controller; must be empty or not exist",
     },
     "accept-loss": {
-      summary: "Accept parts that are far apart, or were compacted or truncated since",
+      summary: "Accept missing remote records, or parts that are inconsistent",
     },
     ...CONFIG_OPTIONS,
     json: JSON_OPTION,
@@ -273,6 +283,8 @@ export const snapshotRestore: Command = {
     "is restored too, groups keep their committed offsets and configs. Share groups also need",
     "__share_group_state. If it is interrupted, delete DATA_DIR and start again.",
     "The configuration provides encryption keys, and initial.users if the snapshot has no users.",
+    "Topics whose records would expire soon get unlimited retention. Connectors and a mirror do not",
+    "run until you resume them.",
     "For a cluster snapshot, specify all parts. With the configuration of a cluster's broker, the",
     "other nodes can join the restored one with empty data directories.",
   ].join("\n"),

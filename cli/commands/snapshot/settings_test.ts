@@ -1,5 +1,6 @@
 /** What a snapshot preserves in addition to the records. */
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
+import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { OFFSETS_RETENTION, restoreNotesOf } from "../../../cluster/backup/restored_settings.ts";
 import { incarnationOf } from "../../../cluster/image/incarnation.ts";
 import {
@@ -7,16 +8,22 @@ import {
   configsOf,
   type MetadataImage,
 } from "../../../cluster/image/metadata_image.ts";
+import { restoreTimeOf } from "../../../cluster/image/restore_point.ts";
 import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
-import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import {
+  assert,
+  assertEquals,
+  assertRejects,
+  assertStringIncludes,
+} from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { AlterClientQuotas } from "../../../protocol/messages/49_alter_client_quotas.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { startWithStore } from "../../../tests/support/node_with_store.ts";
 import { type Configs, createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
 import { batchOf, produceBatch } from "../../../tests/support/wire_records.ts";
-import { run } from "../../testing/run.ts";
+import { lines, run } from "../../testing/run.ts";
 
 async function mustRun(...args: string[]): Promise<string> {
   const { code, out, err } = await run(...args);
@@ -49,9 +56,13 @@ async function sourceOf(configs: Configs, start = TestBroker.start) {
       await mustRun("snapshot", "create", "--log-dirs", node.directory, "--to", to, ...args);
       return to;
     },
-    async restore(...args: string[]): Promise<{ out: string; image: MetadataImage }> {
+    async restore(...args: string[]): Promise<{ out: string; to: string; image: MetadataImage }> {
       const to = `${root}/${count++}`;
-      return { out: await mustRun("snapshot", "restore", "--to", to, ...args), image: imageIn(to) };
+      return {
+        out: await mustRun("snapshot", "restore", "--to", to, ...args),
+        to,
+        image: imageIn(to),
+      };
     },
     async [Symbol.asyncDispose](): Promise<void> {
       await node[Symbol.asyncDispose]();
@@ -75,23 +86,82 @@ Deno.test("snapshot: topics keep their inherited retention, and expire nothing i
   await using source = await sourceOf({ "log.retention.ms": "-1", "log.cleanup.policy": "" });
   const configsAfter = async (snapshot: string) =>
     topicConfigs((await source.restore(snapshot)).image, "orders");
+  const unlimited = { "retention.ms": "-1", "retention.bytes": "-1" };
   const live = await source.create("--all-topics", ...source.live);
   assertEquals(await configsAfter(live), { "retention.ms": "-1", "cleanup.policy": "" });
-  assertEquals(await configsAfter(downgrade(live)), { "retention.ms": "-1" });
+  assertEquals(await configsAfter(downgrade(live)), unlimited);
   await source.node.broker.close();
-  assertEquals(await configsAfter(await source.create("--all-topics")), { "retention.ms": "-1" });
+  assertEquals(await configsAfter(await source.create("--all-topics")), unlimited);
   const configured = await source.create("--all-topics", "--set", "log.cleanup.policy=compact");
   assertEquals(await configsAfter(configured), { "cleanup.policy": "compact" });
 });
 
-Deno.test("snapshot: restore reports the records that will expire", async () => {
+Deno.test("snapshot: a restored node keeps all records, whatever retention it is started with", async () => {
   await using source = await sourceOf({});
-  const { out, image } = await source.restore(
-    await source.create("--all-topics", ...source.live),
-    "--json",
-  );
-  assertEquals(JSON.parse(out).expiring, [{ topic: "orders", records: 2 }]);
-  assertEquals(topicConfigs(image, "orders"), {});
+  const value = new Uint8Array(1);
+  const topics = {
+    recent: {},
+    both: { "cleanup.policy": "compact,delete", "retention.ms": "60000" },
+    sized: { "retention.bytes": "0" },
+  };
+  for (const [name, configs] of Object.entries(topics)) {
+    await createTopic(source.client, name, { configs });
+    await produceBatch(
+      source.client,
+      name,
+      buildBatch([{ key: value, value, timestamp: Date.now() }]),
+    );
+  }
+  const live = await source.create("--all-topics", ...source.live);
+  const { out } = await source.restore(live);
+  assertEquals(lines(out).filter((line) => line.startsWith("  takhin topic alter")), [
+    "  takhin topic alter both --config retention.ms=60000",
+    "  takhin topic alter orders --config retention.ms=604800000",
+    "  takhin topic alter sized --config retention.bytes=0",
+  ]);
+  const old = downgrade(await source.create("--all-topics", ...source.live));
+  await source.node.broker.close();
+  for (const snapshot of [live, old, await source.create("--all-topics")]) {
+    await using restored = await TestBroker.start({
+      "log.dirs": (await source.restore(snapshot)).to,
+      "log.retention.ms": "1",
+      "log.retention.bytes": "0",
+      "log.initial.task.delay.ms": "0",
+      "log.retention.check.interval.ms": "10",
+    });
+    using client = restored.broker.serviceHost.internalClient("test");
+    const wire = await restored.connect();
+    await createTopic(wire, "witness");
+    for (const end of [1, 2]) {
+      await produceBatch(wire, "witness", batchOf(["expired"]));
+      await waitUntil(async () => await listOffset(client, "witness", 0, EARLIEST) === end);
+    }
+    for (const name of ["orders", ...Object.keys(topics)]) {
+      assertEquals(await listOffset(client, name, 0, EARLIEST), 0, name);
+    }
+  }
+});
+
+Deno.test("snapshot: with the node's config file, a topic whose records are safe gets no config", async () => {
+  await using source = await sourceOf({});
+  await createTopic(source.client, "recent");
+  await produceBatch(source.client, "recent", buildBatch([{ value: null, timestamp: Date.now() }]));
+  const snapshot = await source.create("--all-topics", ...source.live);
+  Deno.writeTextFileSync(`${snapshot}.properties`, "num.partitions=2\n");
+  const { out } = await source.restore(snapshot, "--config", `${snapshot}.properties`, "--json");
+  const { addedConfigs, liftedRetention } = JSON.parse(out);
+  assertEquals(addedConfigs, { orders: { "retention.ms": "-1" } });
+  assertEquals(liftedRetention, [{ topic: "orders", limits: { "retention.ms": "604800000" } }]);
+});
+
+Deno.test("snapshot: --exclude-topic omits a topic, and rejects a mistyped name", async () => {
+  await using source = await sourceOf({});
+  await createTopic(source.client, "large");
+  const exclude = (name: string) => ["--all-topics", "--exclude-topic", name, ...source.live];
+  const { out, image } = await source.restore(await source.create(...exclude("large")));
+  assertEquals([...image.topicsByName.keys()], ["orders"]);
+  assertStringIncludes(out, "The snapshot omits: topic large.");
+  await assertRejects(() => source.create(...exclude("lagre")), Error, "topic lagre not found");
 });
 
 Deno.test("snapshot: ACLs and quotas are always restored, and credentials only from a full snapshot", async () => {
@@ -167,8 +237,10 @@ Deno.test("snapshot: committed offsets keep their retention", async () => {
     [OFFSETS_RETENTION]: "99999",
     "offsets.topic.num.partitions": "1",
   });
+  const startMs = Date.now();
   using client = source.node.broker.serviceHost.internalClient("test");
   await commitOffsets(client, "readers", [{ topic: "orders", partition: 0, offset: 1 }]);
   const { image } = await source.restore(await source.create("--all-topics", ...source.live));
   assertEquals(restoreNotesOf(image).get(OFFSETS_RETENTION), "99999");
+  assert(restoreTimeOf(image) >= startMs);
 });

@@ -2,7 +2,6 @@
 import { sumOf } from "../../../lib/collections/sum.ts";
 import type { SnapshotTopic } from "../../../storage/backup/manifest.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
-import { printLine } from "../../format/output.ts";
 import { sizeText } from "../../format/size.ts";
 
 export function formatSummary(topics: readonly SnapshotTopic[]): string {
@@ -13,22 +12,6 @@ export function formatSummary(topics: readonly SnapshotTopic[]): string {
     pluralize(partitions.length, "partition"),
     pluralize(records, "record"),
   ].join(", ");
-}
-
-/** Prints a line for each topic whose oldest records were only in the object store. */
-export function printOmitted(topics: readonly SnapshotTopic[]): void {
-  for (const { name, partitions } of topics) {
-    const omitted = partitions.reduce(
-      (sum, { startOffset, remoteStartOffset = startOffset }) =>
-        sum + startOffset - remoteStartOffset,
-      0,
-    );
-    if (omitted === 0) continue;
-    printLine(
-      `${name} is tiered: the snapshot has only its local segments, and omits ` +
-        `${pluralize(omitted, "earlier offset")} in the object store.`,
-    );
-  }
 }
 
 export function topicsJson(topics: readonly SnapshotTopic[]): object[] {

@@ -13,7 +13,7 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { type OnBytes, printError, printLine, withProgress } from "../../format/output.ts";
 import { printJson } from "../../format/result.ts";
 import { reportingFailures, snapshotDirectories } from "./common.ts";
-import { formatSummary, printOmitted, topicsJson } from "./summary.ts";
+import { formatSummary, topicsJson } from "./summary.ts";
 
 /** Verifies a snapshot, and prints its problems. */
 function verifyAndReport(
@@ -47,7 +47,11 @@ function checkParts(parts: readonly SnapshotPart[], problems: string[]): Combine
   try {
     const combined = combineParts(systemFiles, parts, null);
     if (combined.losses.length === 0) return combined;
-    problems.push(`${combined.losses.join("; ")}; create all parts again, at the same time`);
+    const isPart = combined.manifest.part !== undefined;
+    const remedy = isPart
+      ? "create all parts again, at the same time"
+      : "create the snapshot again";
+    problems.push(`${combined.losses.join("; ")}; ${remedy}`);
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     problems.push(error.message);
@@ -78,7 +82,6 @@ async function verify(args: Arguments): Promise<number> {
     });
   } else if (isValid) {
     printLine(`The snapshot of ${createdAt} is valid: ${formatSummary(topics)}.`);
-    printOmitted(topics);
     for (const warning of warnings) printLine(warning);
   }
   return isValid ? ExitCode.OK : ExitCode.FAILED;

@@ -1,7 +1,9 @@
 /**
  * Expires offsets `offsets.retention.minutes` after their group was last active (KIP-211), or at
- * the explicit time that an old client set.
+ * the explicit time that an old client set. No group was active between a backup and its restore, so
+ * retention starts again at the restore.
  */
+import { RESTORE_GRACE_MS, restoreTimeOf } from "../../../cluster/image/restore_point.ts";
 import { expiryTime } from "../../../lib/async/clock.ts";
 import { invariant } from "../../../lib/invariant.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -29,10 +31,14 @@ export function* expireOffsets(
   const nowMs = expiryTime(context);
   const retentionMs = settings.offsetsRetentionMs;
   const isMirrored = mirrorRetention.startCheck(context.image, nowMs, retentionMs);
-  const isExpired = ({ commitTimeMs, expireTimeMs }: CommittedOffset, expiry: OffsetExpiry) =>
-    expireTimeMs === NO_EXPIRY
+  const restoredMs = restoreTimeOf(context.image());
+  const keepsRestored = nowMs - restoredMs < Math.max(retentionMs, RESTORE_GRACE_MS);
+  const isExpired = ({ commitTimeMs, expireTimeMs }: CommittedOffset, expiry: OffsetExpiry) => {
+    if (keepsRestored && commitTimeMs <= restoredMs) return false;
+    return expireTimeMs === NO_EXPIRY
       ? nowMs - expiry.baseMs(commitTimeMs) >= retentionMs
       : nowMs >= expireTimeMs;
+  };
   for (const group of groups.all) {
     // Share groups never expire.
     if (group.kind === "share") continue;

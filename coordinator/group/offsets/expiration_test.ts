@@ -1,3 +1,5 @@
+import { applyRecords } from "../../../cluster/image/apply.ts";
+import { RESTORE_GRACE_MS, restorePointRecords } from "../../../cluster/image/restore_point.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
@@ -184,4 +186,19 @@ Deno.test("offset expiration: the retention of a mirror topic's offsets starts a
   assertEquals([expire(test, RETENTION_MS), test.committed()], [[], ["a-0: 5"]]);
   test.setMirror("a", "promoted");
   assertEquals([0, RETENTION_MS - 1, 1].map((ms) => expire(test, ms)), [[], [], [GROUP]]);
+});
+
+Deno.test("expiration: offsets from before a restore outlast its grace period, and later ones do not", () => {
+  const test = new TestOffsets();
+  const { runtime, runtime: { clock, image } } = test;
+  test.commit({ topics: { a: { 0: 5 } } });
+  test.commit({ topics: { a: { 1: 6 } }, version: 2, retentionTimeMs: 1000 });
+  clock.advance(10 * RESTORE_GRACE_MS);
+  const point = { id: "r", topics: [], nowMs: clock.now(), hasMirror: false };
+  runtime.image = applyRecords(image, restorePointRecords(image, point), 1, 0).image;
+  clock.advance(1);
+  test.commit({ topics: { b: { 0: 7 } } });
+  assertEquals(expire(test, RESTORE_GRACE_MS - 2), []);
+  assertEquals(test.committed(), ["a-0: 5", "a-1: 6"]);
+  assertEquals(expire(test, 1), [GROUP]);
 });

@@ -57,6 +57,7 @@ function remoteConnect(channel: Channel<NodeCalls>, handles: CredentialHandles):
     createTopics: () => channel.call("createConnectTopics"),
     runJob: (caller, job) => channel.call("runConnectJob", handles.refOf(caller), job),
     fenceTasks: (connector, taskCount) => channel.call("fenceConnectTasks", connector, taskCount),
+    holdOffset: () => channel.call("connectHoldOffset"),
     credentialOf: (caller) => channel.call("connectCredentialOf", handles.refOf(caller)),
     taskReports: () => channel.call("connectTaskReports"),
   };

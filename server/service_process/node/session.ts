@@ -78,6 +78,7 @@ export class Session {
       isolatedLeaders: () => host.isolatedLeaders(),
       createConnectTopics: () => host.connect.createTopics(),
       runConnectJob: (caller, job) => host.connect.runJob(credentials.callerOf(caller), job),
+      connectHoldOffset: () => host.connect.holdOffset(),
       fenceConnectTasks: (connector, taskCount) => host.connect.fenceTasks(connector, taskCount),
       connectCredentialOf: (caller) => host.connect.credentialOf(credentials.callerOf(caller)),
       connectTaskReports: () => host.connect.taskReports(),

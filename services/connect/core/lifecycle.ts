@@ -33,10 +33,15 @@ export async function setTargetState(
   target: TargetState,
 ): Promise<void> {
   requirePermission(context, "AlterConfigs", name);
+  const holdOffset = target === "RUNNING" ? await context.host.connect.holdOffset() : 0;
   await changeConnector(context, { operation: OPERATIONS[target], connector: name }, (current) => {
     if (current === undefined) throw notFound(`Unknown connector ${name}`);
-    if (target === "RUNNING" && current.targetState !== target) requireOwner(context, current);
-    return withTargetState(current, target);
+    const isHeld = context.state.configs.startsOf(current).latest < holdOffset;
+    if (isHeld || (target === "RUNNING" && current.targetState !== target)) {
+      requireOwner(context, current);
+    }
+    const next = withTargetState(current, target);
+    return isHeld ? withRestart(next, [...next.tasks.keys()]) : next;
   });
 }
 

@@ -102,7 +102,11 @@ export class SecuredCluster {
     );
     await this.start(NODE_IDS.slice(0, 1));
     await this.start(NODE_IDS.slice(1));
-    await this.shell("takhin cluster wait; takhin cluster status; takhin connector list");
+    await this.shell("takhin cluster wait; takhin cluster status");
+    const connectors = await this.shell("takhin connector list --json");
+    for (const line of connectors.trim().split("\n")) {
+      await this.shell(`takhin connector restart ${JSON.parse(line).name}`);
+    }
     return output;
   }
 

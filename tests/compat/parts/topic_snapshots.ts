@@ -85,7 +85,7 @@ async function restoreOn(
   );
   if (!taken) return;
   await Deno.remove(site.data, { recursive: true });
-  await command("restore", snapshot, "--to", site.data);
+  await command("restore", snapshot, "--to", site.data, "--config", site.config);
   for (const { name, start } of [other, owner]) {
     await report.check(
       `${name} starts on the snapshot of ${owner.name}`,

@@ -1,5 +1,5 @@
-/** Connectors in clusters that are restored from a snapshot, or from a copy of the object store. */
-import { cp } from "node:fs/promises";
+/** Connectors in clusters that are restored from a snapshot, or from the object store. */
+import { cp, readdir } from "node:fs/promises";
 import { pathToFileURL } from "node:url";
 import type { StoreStatus } from "../../../cluster/remote_restore/status.ts";
 import { CONNECT_CONFIGS_TOPIC, CONNECT_TOPICS } from "../../../config/internal_topics.ts";
@@ -9,7 +9,9 @@ import { ConnectApi } from "../../support/connect/connect_api.ts";
 import {
   appendLines,
   FAST_START,
+  fileSink,
   fileSource,
+  waitForLines,
   waitForValues,
 } from "../../support/connect/connect_node.ts";
 import { NodeProcess } from "../../support/processes/node_process.ts";
@@ -51,6 +53,12 @@ const tiering = (root: TemporaryDirectory, store: string): Record<string, string
   "takhin.encryption.keys": `k=${new Uint8Array(32).toBase64()}`,
 });
 
+async function filesWith(text: string, directory: string): Promise<string[]> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+  return entries.filter((each) => each.isFile()).map((each) => `${each.parentPath}/${each.name}`)
+    .filter((path) => Deno.readTextFileSync(path).includes(text));
+}
+
 const valuesOf = (node: NodeProcess, topic: string, count: number): Promise<(string | null)[]> =>
   node.withClient((client) => waitForValues(client, topic, count));
 
@@ -71,12 +79,54 @@ Deno.test("after a snapshot restore, a source resumes only if its topic was rest
 
   await appendLines(root.join("files/in"), "b");
   await using restored = await start(root, "restored");
+  for (const name of ["kept", "omitted"]) {
+    await takhin("connector", "resume", name, "--url", restored.api.url);
+  }
   assertEquals(await valuesOf(restored, "kept", 2), ["a", "b"]);
   const { trace } = await restored.api.waitForTask("omitted", "FAILED");
   assertStringIncludes(trace!, "omitted-0 has lost records");
 });
 
-Deno.test("after a restore from a copy of the store, a connector waits for its restart", async () => {
+Deno.test("beside its original, a restored sink writes nothing until it is resumed", async () => {
+  await using root = await TemporaryDirectory.create();
+  await using original = await start(root, "original");
+  await appendLines(root.join("files/in"), "a");
+  await original.api.put("source", fileSource("in", "lines"));
+  await original.api.put("sink", { ...fileSink("out", "lines"), "any.key": "hunter22" });
+  await waitForLines(root.join("files/out"), (lines) => lines.includes("a"));
+  const create = ["snapshot", "create", "--all-topics", "--log-dirs", root.join("original")];
+  await takhin(...create, "--part", "--to", root.join("snapshot"), "-b", original.address);
+  const shared = root.join("shared");
+  const output = await takhin(
+    ...create,
+    "--to",
+    shared,
+    "--without-secrets",
+    "-b",
+    original.address,
+  );
+  assertStringIncludes(output, "The snapshot omits: connectors.");
+  assertEquals(await filesWith("hunter22", shared), []);
+  assertEquals((await filesWith("hunter22", root.join("snapshot"))).length, 1);
+  await takhin("snapshot", "restore", root.join("snapshot"), "--to", root.join("restored"));
+
+  const control = (node: { api: ConnectApi }, verb: string) =>
+    takhin("connector", verb, "sink", "--url", node.api.url);
+  {
+    await using restored = await start(root, "restored");
+    await restored.api.waitForTask("source", "FAILED");
+    await restored.api.waitForTask("sink", "FAILED");
+    await control(restored, "pause");
+    await runProgram(["produce", "lines", "-b", restored.address], { input: "test\n" });
+  }
+  await using restored = await start(root, "restored");
+  assertStringIncludes((await restored.api.waitForTask("sink", "FAILED")).trace!, "from a backup");
+  assertEquals(await Deno.readTextFile(root.join("files/out")), "a\n");
+  await control(restored, "resume");
+  await waitForLines(root.join("files/out"), (lines) => lines.includes("test"));
+});
+
+Deno.test("after a restore from the object store, a connector waits for its restart", async () => {
   await using root = await TemporaryDirectory.create();
   await using original = await start(root, "original", tiering(root, "store"));
   await appendLines(root.join("files/in"));
@@ -89,15 +139,14 @@ Deno.test("after a restore from a copy of the store, a connector waits for its r
       partitions.some(({ topic, endOffset }) => topic === CONNECT_CONFIGS_TOPIC && endOffset > 0);
   }, "the backup of the connector");
   await original.stop();
-  await cp(root.join("store"), root.join("copy"), { recursive: true });
   const [, ...settings] = startArguments({
-    ...tiering(root, "copy"),
+    ...tiering(root, "store"),
     "log.dirs": root.join("restored"),
   });
   await takhin("remote", "restore", ...settings, "--apply");
 
   await appendLines(root.join("files/in"), "a");
-  await using restored = await start(root, "restored", tiering(root, "copy"));
+  await using restored = await start(root, "restored", tiering(root, "store"));
   const { trace } = await restored.api.waitForTask("source", "FAILED");
   assertStringIncludes(trace!, "`takhin connector restart source`");
   await takhin("connector", "restart", "source", "--url", restored.api.url);

@@ -26,8 +26,18 @@ async function interleave({ client }: PairNode): Promise<TransactionalProducer> 
   return second;
 }
 
-async function assertResumed(restored: PairNode, usedProducerId: number): Promise<void> {
+async function assertResumed(
+  restored: PairNode,
+  source: PairNode,
+  usedProducerId: number,
+): Promise<void> {
   const { client } = restored;
+  await waitUntil(async () => {
+    const { out } = await run("mirror", "status", "-b", restored.address);
+    return out.includes("partition 0: cannot reach the source") && out.includes("restored from");
+  }, "the hold");
+  assert((await readCommitted(client, "t", 0, 0)).records.length < 3);
+  await restored.succeed("mirror", "start", "--source", source.address, "--exclude=deleted");
   await restored.succeed("mirror", "status", "--wait", "--timeout=60");
   await waitUntil(
     async () => (await readCommitted(client, "t", 0, 0)).records.length === 3,
@@ -40,7 +50,7 @@ async function assertResumed(restored: PairNode, usedProducerId: number): Promis
   await restored.succeed("mirror", "promote", "--topics=t", "--force");
 }
 
-Deno.test("mirror: restores resume the copy without markers, and a read-only cluster imports no state", async () => {
+Deno.test("mirror: restores hold the copy, which resumes without markers, and a read-only cluster imports no state", async () => {
   await using site = await Site.create();
   const store = {
     "remote.log.storage.system.enable": "true",
@@ -86,12 +96,19 @@ Deno.test("mirror: restores resume the copy without markers, and a read-only clu
     const { out, err } = await run("snapshot", "restore", snapshot, "--to", data);
     assertStringIncludes(out + err, "1 mirror topic will be read-only");
     await using restored = await PairNode.start({ "log.dirs": data });
-    await assertResumed(restored, producerId);
+    await assertResumed(restored, source, producerId);
+  }
+  {
+    succeeded(await run("snapshot", "restore", snapshot, "--to", `${data}-promoted`));
+    await using restored = await PairNode.start({ "log.dirs": `${data}-promoted` });
+    await restored.succeed("mirror", "promote", "--topics=t", "--force");
+    assertEquals((await readCommitted(restored.client, "t", 0, 0)).records.length, 2);
+    await restored.succeed("mirror", "stop");
   }
   succeeded(await site.restore("remote", "--apply", "--force"));
   await using restored = await PairNode.start({
     ...store,
     "log.dirs": site.directory.join("remote"),
   });
-  await assertResumed(restored, producerId);
+  await assertResumed(restored, source, producerId);
 });

@@ -23,6 +23,9 @@ const NAME_COUNTS = {
 /** The lists were extracted from help text, which quoted a flag of kafka-configs.sh. Takhin never had it. */
 const NEVER_OFFERED = ["command client list --add-config"];
 
+/** The upgrade notes have a step for each of these. */
+const REMOVED = ["command remote restore --keep-expired"];
+
 const MODULES: Readonly<Record<string, readonly object[]>> = {
   "takhin": [exported, nodeRoot],
   "takhin/client": [client],
@@ -56,7 +59,11 @@ for (const [release, nameCount] of Object.entries(NAME_COUNTS)) {
   Deno.test(`release ${release}: no export, flag, config, route, JSON field or metric is missing`, async () => {
     const released = await readLines(`${release}/surface.txt.gz`);
     assertEquals(released.length, nameCount);
-    const known = new Set([...await (currentNames ??= listPublicNames()), ...NEVER_OFFERED]);
+    const known = new Set([
+      ...await (currentNames ??= listPublicNames()),
+      ...NEVER_OFFERED,
+      ...REMOVED,
+    ]);
     assertEquals(released.filter((name) => !known.has(name)), []);
   });
 }

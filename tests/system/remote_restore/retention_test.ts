@@ -28,18 +28,42 @@ for (
   });
 }
 
-TieredCluster.test("a restore shows the records that have expired since, and can keep them", {
-  config: CONFIG,
-}, async (cluster) => {
-  const topic = await cluster.topic("t", { "retention.ms": "5000" });
-  await topic.write(12);
-  await cluster.runTasks(10);
-  cluster.kill();
-  await cluster.sim.sleep(5000);
-  const { plan } = await restoreNode(cluster, [1]);
-  assertEquals(plan.topics[0].partitions[0].expiry?.nextOffset, 12);
-  await restoreNode(cluster, [1], { keepsExpired: true });
-  await cluster.start(1);
-  await cluster.runTasks(20);
-  await topic.assertReadable();
-});
+TieredCluster.test(
+  "a restore keeps the records that have expired since, and still evicts new ones",
+  {
+    config: CONFIG,
+  },
+  async (cluster) => {
+    const topic = await cluster.topic("t", {
+      "retention.ms": "5000",
+      "local.retention.bytes": "-2",
+    });
+    await topic.write(12);
+    await cluster.runTasks(10);
+    cluster.kill();
+    await cluster.sim.sleep(5000);
+    const { plan } = await restoreNode(cluster, [1]);
+    assertEquals(plan.topics[0].liftedLimits, { "retention.ms": "5000" });
+    await cluster.start(1);
+    await topic.writeAndEvict(12);
+    await topic.assertReadable();
+  },
+);
+
+TieredCluster.test(
+  "a restore without the config file keeps records that the node's defaults would delete",
+  {
+    config: CONFIG,
+  },
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.write(12);
+    await cluster.runTasks(10);
+    cluster.kill();
+    await restoreNode(cluster, [1], { isConfigUnknown: true });
+    Object.assign(cluster.node(1).config, { "log.retention.ms": "1", "log.retention.bytes": "1" });
+    await cluster.start(1);
+    await cluster.runTasks(20);
+    await topic.assertReadable();
+  },
+);

@@ -135,8 +135,8 @@ Deno.test("remote restore: for an earlier version, notices a listening broker an
     const plan = JSON.parse(
       succeeded(await site.restore("new", "--json", `--set=log.retention.${setting}`)),
     );
-    assertEquals([plan.expiring, plan.topics.at(-1).addedConfigs], [[], {
-      "retention.ms": expected,
-    }]);
+    assertEquals(plan.topics.at(-1).addedConfigs, { "retention.ms": expected });
+    const lifted = expected === "-1" ? [{ topic: "orders", limits: { "retention.ms": null } }] : [];
+    assertEquals(plan.liftedRetention, lifted);
   }
 });

@@ -188,6 +188,7 @@ const INCIDENTS: Steps = {
     await shop.write();
     await shop.verify();
     await node.restore();
+    await node.shell(`takhin connector restart ${SINK}`);
     await database.query("DELETE FROM orders WHERE id = 103");
     await node.follow(resetCommands(SOURCE));
     await shop.write();
