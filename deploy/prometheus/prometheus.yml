@@ -10,7 +10,7 @@ rule_files:
 scrape_configs:
   # The rules select this job name. List every node, including dedicated controllers.
   - job_name: takhin
-    # With an authorizer, topic and consumer group metrics require an API key (docs/operate/monitoring.md#metrics).
+    # On a secured node, topic and consumer group metrics require an API key (docs/operate/monitoring.md#metrics).
     #authorization:
     #  credentials_file: /etc/prometheus/takhin.key
     static_configs:

@@ -13,12 +13,14 @@ import type { Random } from "../../lib/random.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
 import { TrafficHistory } from "../monitoring/traffic_history.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
+import { listenerSpecs } from "../../broker/network/listeners.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { HttpService, ServiceAddressKey } from "../../services/host.ts";
 import type { NodeServiceHost } from "../service_host.ts";
 import type { ServiceRunner } from "../service_process/service_runner.ts";
 import { ReportCollector } from "../host/report_collector.ts";
 import { HttpAuthenticator } from "./authentication/authenticator.ts";
+import { listenerLogins } from "./authentication/listener_logins.ts";
 import type { Http2Server } from "./http2_server.ts";
 import { type HttpPolicy, httpPolicy } from "./http_policy.ts";
 import { type HttpRoutes, HttpServer } from "./http_server.ts";
@@ -178,6 +180,7 @@ export class NodeHttp {
       random,
       nodeId: services.nodeId,
       hasAuthorizer: services.authorizer !== null,
+      listenerLogins: listenerLogins(config, listenerSpecs(config)),
       storedKeys: new StoredApiKeys(services),
       isStarting: () => state.name === "starting",
       verifier: security.httpCredentials,

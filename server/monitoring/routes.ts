@@ -72,8 +72,8 @@ export function metricsRoutes(view: NodeView): MonitoringRoutes {
       warnedMs = clock.monotonic();
       logger.warn("omitted the metrics of topics and groups, including consumer lag", {
         client: remote.host,
-        remedy:
-          "scrape with an API key that has DESCRIBE on the cluster (docs/operate/monitoring.md)",
+        remedy: "scrape with an API key, which needs DESCRIBE on the cluster if there is an " +
+          "authorizer (docs/operate/monitoring.md)",
       });
     }
     const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");

@@ -9,13 +9,12 @@ import { highestRole, ROLES_CLAIM_KEY, ROLES_MAPPING_KEY } from "../../../config
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { claimAt } from "../../../lib/crypto/jwt.ts";
 import type { Random } from "../../../lib/random.ts";
-import { ApiKeyError, type ApiKeyIdentity, verifyApiKey } from "../../../security/api_keys.ts";
+import { ApiKeyError, verifyApiKey } from "../../../security/api_keys.ts";
 import type { DirectAuthenticator } from "../../../security/direct_authenticator.ts";
 import { ANONYMOUS, type Principal, principalText } from "../../../security/principal.ts";
 import { REVOCATION_GRACE_MS, Revocations, validityCheck } from "../../../security/revocations.ts";
 import {
   type AuthenticatedIdentity,
-  type RevocationCheck,
   SaslAuthenticationError,
 } from "../../../security/sasl/exchange.ts";
 import {
@@ -25,18 +24,14 @@ import {
 import type { AuthenticationLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
-import {
-  type Credentials,
-  CredentialsError,
-  parseCredentials,
-  readAuthCookies,
-} from "./credentials.ts";
+import { type Credentials, CredentialsError, parseCredentials } from "./credentials.ts";
+import type { ListenerLogins } from "./listener_logins.ts";
 import { HTTP_LISTENER } from "../../../broker/network/https_listeners.ts";
 import { AuthenticationThrottle } from "./authentication_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 import type { Exchange, RemoteClient, RequestOrigin } from "../request_origin.ts";
 import { errorResponse } from "../responses.ts";
-import { Sessions } from "./sessions.ts";
+import { type Identity, Sessions } from "./sessions.ts";
 import type { StoredApiKeys } from "./stored_api_keys.ts";
 import { httpPrincipalOf } from "./token_principal.ts";
 
@@ -55,6 +50,7 @@ export interface HttpAuthenticatorOptions {
   readonly nodeId: number;
   /** Whether an authorizer is configured. */
   readonly hasAuthorizer: boolean;
+  readonly listenerLogins: ListenerLogins;
   /** The source of API keys during startup, before the dynamic configs are applied. */
   readonly storedKeys: StoredApiKeys;
   readonly isStarting: () => boolean;
@@ -62,16 +58,6 @@ export interface HttpAuthenticatorOptions {
   readonly log: AuthenticationLog;
   readonly clock: Clock;
   readonly random: Random;
-}
-
-/** An authenticated identity. */
-export interface Identity {
-  readonly principal: Principal;
-  readonly role: Role;
-  /** The name of the API key, if one was presented. */
-  readonly apiKey?: string;
-  /** Covers expiry as well. */
-  readonly revocation: RevocationCheck;
 }
 
 /** A token is valid, but its claim grants no role. */
@@ -104,12 +90,17 @@ export class HttpAuthenticator {
     this.revocations = new Revocations(clock);
   }
 
+  /** Whether the node has ACLs or roles, or would require a login of this client for Kafka. */
+  isSecuredFor({ isLocal }: RemoteClient): boolean {
+    const { config, hasAuthorizer, listenerLogins } = this.options;
+    return hasAuthorizer || config.text(ROLES_CLAIM_KEY) !== null ||
+      (isLocal ? listenerLogins.local : listenerLogins.remote);
+  }
+
   /** Whether the client is allowed in without authentication. */
-  allowsAnonymous({ isLocal }: RemoteClient): boolean {
-    const { config, hasAuthorizer } = this.options;
-    const mode = config.text("takhin.http.auth");
-    const isRestricted = hasAuthorizer || config.text(ROLES_CLAIM_KEY) !== null;
-    return mode === "none" || (mode === "remote" && isLocal && !isRestricted);
+  private allowsAnonymous(remote: RemoteClient): boolean {
+    const mode = this.options.config.text("takhin.http.auth");
+    return mode === "none" || (mode === "remote" && remote.isLocal && !this.isSecuredFor(remote));
   }
 
   /**
@@ -172,7 +163,7 @@ export class HttpAuthenticator {
     const { verifier } = this.options;
     switch (credentials.kind) {
       case "key":
-        return await this.authenticateKey(credentials.key, credentials.isCookie, remote);
+        return await this.authenticateKey(credentials.key, remote);
       case "session":
         return this.sessions.find(credentials.id);
       case "password":
@@ -193,45 +184,16 @@ export class HttpAuthenticator {
     }
   }
 
-  /** Ends the browser session, and the streams that were opened with its cookies. */
-  async logOut(request: Request, { host }: RemoteClient): Promise<void> {
-    const { key, sessionId } = readAuthCookies(request.headers, this.options.nodeId);
-    if (sessionId !== null) this.sessions.end(sessionId);
-    const keyIdentity = key === null ? null : await this.verifyCookieKey(key);
-    if (keyIdentity !== null) this.sessions.endKeyCookie(host, keyIdentity.name);
-  }
-
   /** Throws `ApiKeyError`. */
-  private async verifyKey(key: string): Promise<ApiKeyIdentity> {
+  private async authenticateKey(key: string, remote: RemoteClient): Promise<Identity> {
     const { config, clock, storedKeys, isStarting } = this.options;
     const stored = isStarting() ? await storedKeys.get() : null;
     const valueOf = (name: string) =>
       config.value(apiKeyConfig(name)) ?? (isStarting() ? stored?.get(name) : null) ?? null;
-    return verifyApiKey(key, valueOf, clock.now());
-  }
-
-  /** Returns null for an invalid key, because a browser keeps sending a stale cookie. */
-  private async verifyCookieKey(key: string): Promise<ApiKeyIdentity | null> {
-    try {
-      return await this.verifyKey(key);
-    } catch (error) {
-      if (error instanceof ApiKeyError) return null;
-      throw error;
-    }
-  }
-
-  private async authenticateKey(
-    key: string,
-    isCookie: boolean,
-    remote: RemoteClient,
-  ): Promise<Identity | null> {
-    const keyIdentity = await (isCookie ? this.verifyCookieKey(key) : this.verifyKey(key));
-    if (keyIdentity === null) return null;
-    const { name, principal, role, expiresMs } = keyIdentity;
-    const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
-    const check = () => logout?.() ?? keyIdentity.revocation();
+    const verified = verifyApiKey(key, valueOf, clock.now());
+    const { name, principal, role } = verified;
     this.logSuccess(principal, "API key", remote);
-    const revocation = validityCheck(check, expiresMs, this.options.clock);
+    const revocation = validityCheck(verified.revocation, verified.expiresMs, clock);
     return { principal, role, apiKey: name, revocation };
   }
 

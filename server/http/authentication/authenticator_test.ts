@@ -87,7 +87,6 @@ Deno.test("HttpAuthenticator: a local client has full access, and may still auth
     assertEquals(await server.get(bearer(key)), holder);
     assertEquals(await server.get({ "x-api-key": key }), holder);
     assertEquals(await server.get(basic("anyone", key)), holder);
-    assertEquals(await server.get({ cookie: `a=b; takhin_key=${key}` }), holder);
   }
   assertEquals(ROLES.map((role) => roleIncludes(role, "read")), [false, true, true, true]);
   // The cluster has no users, so the password is ignored.
@@ -108,8 +107,6 @@ Deno.test("HttpAuthenticator: an API key is valid until it is revoked or expires
   assertEquals(await server.get(bearer(key)), { principal: "User:alice", role: "write" });
   await server.setKey("ci", null);
   assertEquals(await server.get(bearer(key)), 401);
-  // A browser that still sends the cookie is treated as anonymous.
-  assertEquals(await server.get({ cookie: `takhin_key=${key}` }), ANONYMOUS_ADMIN);
 });
 
 Deno.test("HttpAuthenticator: if authentication is required, a 401 response explains what to send", async () => {
@@ -186,9 +183,32 @@ Deno.test("HttpAuthenticator: a browser logs in once and then uses a cookie", as
     true,
   ]);
   assertEquals(await server.get(cookieOf(started.cookies)), 401);
+});
+
+Deno.test("HttpAuthenticator: the cookie of an API key login is a session ID, which a logout ends", async () => {
+  await using server = await TestServer.start(SECURED);
   const key = await server.key("console", { role: "read" });
-  const withKey = await session("POST", bearer(key));
-  assertEquals(withKey.report, { principal: "ApiKey:console", role: "read" });
-  await server.node.restart();
-  assertEquals(await server.get(cookieOf(withKey.cookies)), withKey.report);
+  const holder = { principal: "ApiKey:console", role: "read" };
+  const session = async (method: string, headers: Record<string, string>) => {
+    const response = await fetch(`${server.url}/session`, { method, headers });
+    await response.body?.cancel();
+    return response.headers.getSetCookie().map((cookie) => cookie.split(";")[0]);
+  };
+  const [cookie] = await session("POST", bearer(key));
+  assertMatch(cookie, /^takhin_session_1=[0-9a-f]+$/);
+  assertEquals(key.includes(cookie.split("=")[1]), false);
+  assertEquals(await server.get({ cookie: `a=b; ${cookie}` }), holder);
+
+  // Another browser still has the cookie of release 0.4.0.
+  const earlier = { cookie: `takhin_key=${key}` };
+  assertEquals(await server.get(earlier), 401);
+  const [other, ...deleted] = await session("POST", { ...earlier, ...bearer(key) });
+  assertEquals(deleted, ["takhin_key="]);
+
+  await session("DELETE", { cookie });
+  assertEquals(await server.get({ cookie }), 401);
+  assertEquals(await server.get({ cookie: other }), holder);
+  assertEquals(await server.get(bearer(key)), holder);
+  await server.setKey("console", null);
+  assertEquals(await server.get({ cookie: other }), 401);
 });

@@ -2,11 +2,11 @@
 import { isApiKey, looksLikeApiKey } from "../../../security/api_keys.ts";
 
 export type Credentials =
-  | { readonly kind: "key"; readonly key: string; readonly isCookie: boolean }
+  | { readonly kind: "key"; readonly key: string }
   | { readonly kind: "password"; readonly user: string; readonly password: string }
   /** A bearer token from an identity provider. */
   | { readonly kind: "token"; readonly token: string }
-  /** A browser session that was started with a password or a token. */
+  /** The cookie of a browser that has logged in. */
   | { readonly kind: "session"; readonly id: string };
 
 /** A malformed header. The message describes the expected format. */
@@ -14,27 +14,15 @@ export class CredentialsError extends Error {
   override name = "CredentialsError";
 }
 
-/** The cookie names for an API key and for a session. A session is valid on one node only. */
-export const KEY_COOKIE = "takhin_key";
+/** The name of the session cookie. A session is valid on one node only. */
 export const sessionCookie = (nodeId: number) => `takhin_session_${nodeId}`;
 
-function readCookie(headers: Headers, name: string): string | null {
+export function readCookie(headers: Headers, name: string): string | null {
   for (const each of headers.get("cookie")?.split(";") ?? []) {
     const equals = each.indexOf("=");
     if (each.slice(0, equals).trim() === name) return each.slice(equals + 1).trim();
   }
   return null;
-}
-
-/** Both cookies, whichever credential takes precedence. */
-export function readAuthCookies(
-  headers: Headers,
-  nodeId: number,
-): { readonly key: string | null; readonly sessionId: string | null } {
-  return {
-    key: readCookie(headers, KEY_COOKIE),
-    sessionId: readCookie(headers, sessionCookie(nodeId)),
-  };
 }
 
 function parseBasicAuth(encoded: string): Credentials {
@@ -56,9 +44,7 @@ function parseBasicAuth(encoded: string): Credentials {
   const password = text.slice(colon + 1);
   // Many clients support only Basic authentication, so either field may hold an API key.
   const key = [password, user].find(isApiKey);
-  return key === undefined
-    ? { kind: "password", user, password }
-    : { kind: "key", key, isCookie: false };
+  return key === undefined ? { kind: "password", user, password } : { kind: "key", key };
 }
 
 /** Returns null if the request has no credentials. Throws `CredentialsError`. */
@@ -71,15 +57,14 @@ export function parseCredentials(headers: Headers, nodeId: number): Credentials 
         return parseBasicAuth(value);
       case "bearer":
         return looksLikeApiKey(value)
-          ? { kind: "key", key: value, isCookie: false }
+          ? { kind: "key", key: value }
           : { kind: "token", token: value };
       default:
         throw new CredentialsError("Authorization must be of the form Bearer KEY or Basic ...");
     }
   }
   const apiKey = headers.get("x-api-key");
-  if (apiKey !== null) return { kind: "key", key: apiKey.trim(), isCookie: false };
-  const { key, sessionId: id } = readAuthCookies(headers, nodeId);
-  if (key !== null) return { kind: "key", key, isCookie: true };
+  if (apiKey !== null) return { kind: "key", key: apiKey.trim() };
+  const id = readCookie(headers, sessionCookie(nodeId));
   return id === null ? null : { kind: "session", id };
 }

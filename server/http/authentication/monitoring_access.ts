@@ -24,8 +24,9 @@ export interface MonitoringRoutes {
 }
 
 /**
- * Requires authentication if `takhin.http.auth` is `required`. With an authorizer, names are shown only to
- * principals that may describe the cluster, for whom DescribeLogDirs and ListGroups list all names too.
+ * Requires authentication if `takhin.http.auth` is `required`. A secured node shows names only
+ * after a login, and with an authorizer only to principals that may describe the cluster, for whom
+ * DescribeLogDirs and ListGroups list all names too.
  */
 export function withMonitoringAccess(
   { authorizer, handlers }: MonitoringRoutes,
@@ -34,7 +35,9 @@ export function withMonitoringAccess(
   const { config } = authenticator.options;
   const guarded = (handler: MonitoringHandler): HttpHandler => async (request, origin) => {
     const isRequired = config.text("takhin.http.auth") === "required";
-    if (!isRequired && authorizer === null) return await handler(request, origin, true);
+    if (!isRequired && !authenticator.isSecuredFor(origin.remote)) {
+      return await handler(request, origin, true);
+    }
     const caller = await authenticator.authenticate(request, origin);
     if (caller instanceof Response) {
       return isRequired ? caller : await handler(request, origin, false);

@@ -5,8 +5,8 @@
  */
 import { principalText } from "../../../security/principal.ts";
 import type { Caller } from "../../../services/host/caller.ts";
-import type { HttpAuthenticator, Identity } from "./authenticator.ts";
-import { type Credentials, KEY_COOKIE, parseCredentials, sessionCookie } from "./credentials.ts";
+import type { HttpAuthenticator } from "./authenticator.ts";
+import { parseCredentials, readCookie, sessionCookie } from "./credentials.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";
 import type { RequestOrigin } from "../request_origin.ts";
 import { errorResponse } from "../responses.ts";
@@ -18,6 +18,9 @@ export interface SessionReport {
 }
 
 const NO_STORE = { "cache-control": "no-store" };
+
+/** Release 0.4.0 stored an API key in this cookie, which the browser keeps sending to every port. */
+const KEY_COOKIE = "takhin_key";
 
 const report = ({ principal, role }: Pick<Caller, "principal" | "role">): SessionReport => {
   return { principal: principalText(principal), role };
@@ -44,10 +47,21 @@ export function sessionRoutes(authenticator: HttpAuthenticator): HttpRoutes {
       : Response.json(report(caller), { headers: NO_STORE });
   };
 
-  const cookieFor = (credentials: Credentials, identity: Identity, origin: RequestOrigin) =>
-    credentials.kind === "key"
-      ? cookie(KEY_COOKIE, credentials.key, origin)
-      : cookie(sessionName, sessions.start(identity), origin);
+  /** Ends the browser's session and its streams, and sets the cookie to `id`. */
+  const replaceSession = (
+    id: string,
+    { headers }: Request,
+    origin: RequestOrigin,
+    response: Response,
+  ): Response => {
+    const previous = readCookie(headers, sessionName);
+    if (previous !== null) sessions.end(previous);
+    response.headers.append("set-cookie", cookie(sessionName, id, origin));
+    if (readCookie(headers, KEY_COOKIE) !== null) {
+      response.headers.append("set-cookie", cookie(KEY_COOKIE, "", origin));
+    }
+    return response;
+  };
 
   const logIn: HttpHandler = async (request, origin) => {
     const { headers } = request;
@@ -58,25 +72,14 @@ export function sessionRoutes(authenticator: HttpAuthenticator): HttpRoutes {
     const identity = await authenticator.identify(credentials, origin.remote);
     // If authentication is optional and the cluster has no users, the credentials are ignored.
     if (identity === null) return await describe(request, origin);
-    // The new cookies replace the old ones, which could not be logged out afterwards.
-    await authenticator.logOut(request, origin.remote);
     const response = Response.json(report(identity), { headers: NO_STORE });
-    response.headers.append("set-cookie", cookieFor(credentials, identity, origin));
-    // Delete the other cookie. The key cookie takes precedence even after the key has become
-    // invalid.
-    const other = credentials.kind === "key" ? sessionName : KEY_COOKIE;
-    response.headers.append("set-cookie", cookie(other, "", origin));
-    return response;
+    return replaceSession(sessions.start(identity), request, origin, response);
   };
 
-  const end: HttpHandler = async (request, origin) => {
-    await authenticator.logOut(request, origin.remote);
+  const end: HttpHandler = (request, origin) => {
     const logoutUrl = config.text("takhin.http.logout.url");
     const response = logoutUrl ? Response.json({ logoutUrl }) : new Response(null, { status: 204 });
-    for (const name of [KEY_COOKIE, sessionName]) {
-      response.headers.append("set-cookie", cookie(name, "", origin));
-    }
-    return response;
+    return replaceSession("", request, origin, response);
   };
 
   const methods: Readonly<Record<string, HttpHandler>> = {

@@ -1,7 +1,4 @@
-/**
- * Browser sessions of users who logged in with a password or a token. The browser stores a
- * session ID instead.
- */
+/** Browser sessions. The browser stores a session ID instead of the password, token or API key. */
 import { LRUCache } from "lru-cache";
 import type { Role } from "../../../config/api_keys.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
@@ -19,10 +16,13 @@ const ID_BYTES = 24;
 
 const ENDED = "the session has ended";
 
-interface Session {
+/** An authenticated identity. */
+export interface Identity {
   readonly principal: Principal;
   readonly role: Role;
-  /** Covers logout, expiry, and the credential with which the session was started. */
+  /** The name of the API key, if one was presented. */
+  readonly apiKey?: string;
+  /** Covers the credential and its expiry, and for a session also its end. */
   readonly revocation: RevocationCheck;
 }
 
@@ -32,30 +32,23 @@ export interface SessionsOptions {
 }
 
 export class Sessions {
-  private readonly sessions = new LRUCache<string, Session>({ max: SESSIONS_MAX });
-  /** Browsers that hold an API key in a cookie, by address and key name. They have no session ID. */
-  private readonly keyCookies = new LRUCache<string, { hasLoggedOut: boolean }>({
-    max: SESSIONS_MAX,
-  });
+  private readonly sessions = new LRUCache<string, Identity>({ max: SESSIONS_MAX });
 
   constructor(private readonly options: SessionsOptions) {}
 
-  /**
-   * Returns the session ID. `credential` checks the credential that the user logged in with,
-   * including its expiry.
-   */
-  start({ principal, role, revocation: credential }: Session): string {
+  /** Returns the session ID. */
+  start({ revocation: credential, ...identity }: Identity): string {
     const { clock, random } = this.options;
     const id = random.bytes(ID_BYTES).toHex();
     // Setting the clock back must not extend the session.
     const endMs = clock.monotonic() + SESSION_MS_MAX;
     const check = () => this.sessions.has(id) && clock.monotonic() <= endMs ? credential() : ENDED;
     const revocation = validityCheck(check, clock.now() + SESSION_MS_MAX, clock);
-    this.sessions.set(id, { principal, role, revocation });
+    this.sessions.set(id, { ...identity, revocation });
     return id;
   }
 
-  find(id: string): Session | null {
+  find(id: string): Identity | null {
     const session = this.sessions.peek(id);
     if (session?.revocation() === null) return session;
     this.end(id);
@@ -64,22 +57,5 @@ export class Sessions {
 
   end(id: string): void {
     this.sessions.delete(id);
-  }
-
-  /** Reports the next logout of a browser at `host` that has this API key in its cookie. */
-  keyCookieLogout(host: string, keyName: string): RevocationCheck {
-    const { keyCookies } = this;
-    const id = `${host} ${keyName}`;
-    const state = keyCookies.get(id) ?? { hasLoggedOut: false };
-    keyCookies.set(id, state);
-    return () => state.hasLoggedOut ? ENDED : null;
-  }
-
-  /** Ends the streams that were opened with the cookie. The key itself stays valid. */
-  endKeyCookie(host: string, keyName: string): void {
-    const id = `${host} ${keyName}`;
-    const state = this.keyCookies.get(id);
-    if (state !== undefined) state.hasLoggedOut = true;
-    this.keyCookies.delete(id);
   }
 }
