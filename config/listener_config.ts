@@ -61,12 +61,6 @@ export class ListenerConfig {
     return this.config.canonicalText(name);
   }
 
-  /** Whether the key is set explicitly, with or without a prefix. */
-  isSet(name: BrokerConfigName): boolean {
-    const { setKeys } = this.config;
-    return [...this.prefixes, ""].some((prefix) => setKeys.includes(prefix + name));
-  }
-
   /** Returns null if the key is unset or empty. */
   text(name: BrokerTextName): string | null {
     return this.valueOf(name) || null;

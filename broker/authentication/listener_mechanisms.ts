@@ -48,6 +48,7 @@ class SaslListener {
     if (oauth === null && this.hasOAuthEntryInFile) {
       config.reject("java.security.auth.login.config", "restore its OAuthBearerLoginModule entry");
     }
+    if (oauth !== false) this.withdrawUnsignedTokens(config.forMechanism("OAUTHBEARER"));
     this.configured = saslModule.get().saslMechanisms(config, this.sources);
     this.hasOAuthEntryInFile = Boolean(oauth) &&
       config.forMechanism("OAUTHBEARER").prefixedValue("sasl.jaas.config") === null;
@@ -55,6 +56,13 @@ class SaslListener {
     this.mechanisms = new Map(
       Array.from(this.configured, ([name, mechanism]) => [name, this.current(name, mechanism)]),
     );
+  }
+
+  /** Once there is a JWKS, unsigned tokens must be rejected, even if its settings are invalid. */
+  private withdrawUnsignedTokens(config: ListenerConfig): void {
+    const isSigned = this.configured.get("OAUTHBEARER")?.jwks !== undefined;
+    if (isSigned || config.text("sasl.oauthbearer.jwks.endpoint.url") === null) return;
+    this.mechanisms = new Map([...this.mechanisms].filter(([name]) => name !== "OAUTHBEARER"));
   }
 
   private current(name: string, mechanism: SaslMechanism): SaslMechanism {

@@ -11,7 +11,13 @@ import { systemRandom } from "../../lib/random.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
-import { IdentityProvider, jwksOf, SigningKey } from "../../security/testing/identity_provider.ts";
+import {
+  EXPECTED_CLAIMS,
+  IdentityProvider,
+  ISSUED_FOR_KAFKA,
+  jwksOf,
+  SigningKey,
+} from "../../security/testing/identity_provider.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
@@ -26,12 +32,13 @@ const start = (configs: Configs) =>
     "inter.broker.listener.name": "SASL_PLAINTEXT",
     "sasl.enabled.mechanisms": "OAUTHBEARER",
     "connection.failed.authentication.delay.ms": "0",
+    ..."sasl.oauthbearer.jwks.endpoint.url" in configs && EXPECTED_CLAIMS,
     ...configs,
   });
 
 function claims(extra: Record<string, unknown> = {}): Record<string, unknown> {
   const now = Math.floor(Date.now() / 1000);
-  return { sub: "alice", iat: now, exp: now + 600, ...extra };
+  return { ...ISSUED_FOR_KAFKA, sub: "alice", iat: now, exp: now + 600, ...extra };
 }
 
 async function authenticate(node: TestBroker, token: string): Promise<WireClient> {
@@ -61,7 +68,7 @@ Deno.test("OAuth: a Strimzi listener accepts signed tokens and rejects unsigned 
   await authenticate(node, KEY.sign(valid));
 });
 
-Deno.test("OAuth: without an expected audience, a token for another service is rejected", async () => {
+Deno.test("OAuth: a token for another service is rejected", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   await using node = await start({ "sasl.oauthbearer.jwks.endpoint.url": provider.url });
   await assertDenied(node, KEY.sign(claims({ aud: "some-other-service" })));

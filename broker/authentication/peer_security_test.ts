@@ -14,7 +14,13 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/sasl_classes.ts";
-import { IdentityProvider, jwksOf, SigningKey } from "../../security/testing/identity_provider.ts";
+import {
+  EXPECTED_CLAIMS,
+  IdentityProvider,
+  ISSUED_FOR_KAFKA,
+  jwksOf,
+  SigningKey,
+} from "../../security/testing/identity_provider.ts";
 import { SaslRecorder } from "../../security/testing/sasl_recorder.ts";
 import { PeerSecurity } from "./peer_security.ts";
 
@@ -119,7 +125,7 @@ Deno.test("peers: a truststore that becomes unreadable leaves the old one in use
 
 Deno.test("peers: a node sends its valid SASL extensions, also with its last token", async () => {
   const key = new SigningKey("first");
-  const token = key.sign({ sub: "node", iat: 0, exp: 2 ** 32 });
+  const token = key.sign({ ...ISSUED_FOR_KAFKA, sub: "node", iat: 0, exp: 2 ** 32 });
   await using keys = new IdentityProvider(jwksOf(key));
   await using provider = new IdentityProvider(JSON.stringify({ access_token: token }));
   const prefix = "listener.name.sasl_ssl.oauthbearer";
@@ -136,6 +142,7 @@ Deno.test("peers: a node sends its valid SASL extensions, also with its last tok
       "sasl.enabled.mechanisms": "OAUTHBEARER",
       "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
       "sasl.oauthbearer.jwks.endpoint.url": keys.url,
+      ...EXPECTED_CLAIMS,
       "sasl.oauthbearer.token.endpoint.url": provider.url,
       [`${prefix}.sasl.oauthbearer.header.urlencode`]: "true",
       [`${prefix}.sasl.login.callback.handler.class`]: handler,

@@ -141,13 +141,15 @@ Deno.test("a stored setting that has no effect is logged, and blocks neither a s
   for (const change of changes) assertEquals((await alter(client, change)).errorCode, 0);
 });
 
-Deno.test("a dynamic JWKS URL disables unsigned tokens", async () => {
+Deno.test("a dynamic JWKS URL disables unsigned tokens, even if it lacks its issuer after a restart", async () => {
   const prefix = "listener.name.sasl.oauthbearer";
   await using node = await TestBroker.start({
     ...CONFIGS,
     "sasl.enabled.mechanisms": "OAUTHBEARER",
     [`${prefix}.sasl.jaas.config`]:
       'OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";',
+    "sasl.oauthbearer.allow.unverified.audience": "true",
+    "sasl.oauthbearer.allow.unverified.issuer": "true",
   });
   const authenticate = async () => {
     using connection = await connectTo(node, "SASL");
@@ -161,6 +163,9 @@ Deno.test("a dynamic JWKS URL disables unsigned tokens", async () => {
   await authenticate();
   const jwks = { [`${prefix}.sasl.oauthbearer.jwks.endpoint.url`]: "file:/does/not/exist" };
   assertEquals((await alter(await node.connect(), jwks)).errorCode, 0);
+  await assertRejects(authenticate, Error);
+  // Release 0.4.0 stored a JWKS without an issuer.
+  await node.restart({ configs: { "sasl.oauthbearer.allow.unverified.issuer": "false" } });
   await assertRejects(authenticate, Error);
 });
 

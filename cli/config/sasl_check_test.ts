@@ -162,7 +162,14 @@ Deno.test("SASL: config check accepts built-in classes, and warns about weak val
     [strimziJwks(`${safeOptions} oauth.check.audience="true" oauth.client.id="kafka"`), null],
     [strimziJwks(""), "any audience"],
     [strimzi(`oauth.jwks.endpoint.uri="${URL}" oauth.check.issuer="false"`), "any issuer"],
-    [oauth(null, JWKS), "expected.audience"],
+    [
+      oauth(null, {
+        ...JWKS,
+        "sasl.oauthbearer.expected.issuer": "i",
+        "sasl.oauthbearer.allow.unverified.audience": "true",
+      }),
+      "any audience",
+    ],
     [oauth(null, { ...strict, [HANDLER]: UNSECURED_VALIDATOR }), "requires signed tokens"],
     [
       oauth(null, { ...strict, "sasl.oauthbearer.jwks.endpoint.url": "file:/no" }),

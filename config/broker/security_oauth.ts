@@ -128,11 +128,12 @@ export const SECURITY_OAUTH_CONFIGS = {
     ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.expected.audience": list("", {
-    doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. If empty, tokens ' +
-      "that have an audience are rejected.",
+    doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. Required with ' +
+      "a JWKS, unless sasl.oauthbearer.allow.unverified.audience is true.",
   }),
   "sasl.oauthbearer.expected.issuer": string(null, {
-    doc: 'Required value of a token\'s "iss" claim. If unset, the issuer is not checked.',
+    doc: 'Required value of a token\'s "iss" claim. Required with a JWKS, unless ' +
+      "sasl.oauthbearer.allow.unverified.issuer is true.",
   }),
   "sasl.oauthbearer.clock.skew.seconds": int(30, {
     doc: "Allowed clock skew between the OAuth provider and the broker, in seconds.",
@@ -159,12 +160,10 @@ export const SECURITY_OAUTH_CONFIGS = {
     doc: "Maximum backoff before retrying a failed JWKS request, in milliseconds.",
   }),
   "sasl.oauthbearer.allow.unverified.audience": boolean(false, {
-    doc: "Whether tokens for any audience are accepted if no expected audience is set. " +
-      "An explicit false requires an expected audience.",
+    doc: "Whether tokens for any audience are accepted if no expected audience is set.",
   }),
   "sasl.oauthbearer.allow.unverified.issuer": boolean(false, {
-    doc: "Suppresses the warning that any issuer is accepted if no expected issuer is set. " +
-      "An explicit false requires an expected issuer.",
+    doc: "Whether tokens from any issuer are accepted if no expected issuer is set.",
   }),
 } as const satisfies ConfigKeys;
 

@@ -8,6 +8,15 @@ const base64url = (bytes: Uint8Array) =>
 
 const encode = (value: Json) => base64url(new TextEncoder().encode(JSON.stringify(value)));
 
+/** The claims that a listener with `EXPECTED_CLAIMS` requires. */
+export const ISSUED_FOR_KAFKA = { iss: "issuer", aud: "kafka" } as const;
+
+/** The configs that a listener with a JWKS needs. */
+export const EXPECTED_CLAIMS = {
+  "sasl.oauthbearer.expected.issuer": ISSUED_FOR_KAFKA.iss,
+  "sasl.oauthbearer.expected.audience": ISSUED_FOR_KAFKA.aud,
+} as const;
+
 export class SigningKey {
   readonly jwk: Json;
   private readonly privateKey: KeyObject;

@@ -105,13 +105,14 @@ function signedValidator(
   };
 }
 
-/** The default of false only causes a warning, so that configurations from before Kafka 4.4 still start. */
-function rejectIfVerificationRequired(config: ListenerConfig, claim: "audience" | "issuer"): void {
-  const key = `sasl.oauthbearer.allow.unverified.${claim}` as const;
-  if (!config.isSet(key) || config.boolean(key)) return;
+/** As in Kafka, a claim goes unchecked only on request. Throws `ConfigError`. */
+function requireUnverifiedAllowed(config: ListenerConfig, claim: "audience" | "issuer"): void {
+  const allowKey = `sasl.oauthbearer.allow.unverified.${claim}` as const;
+  if (config.boolean(allowKey)) return;
   config.reject(
-    key,
-    `is false, but no ${claim} is expected; set sasl.oauthbearer.expected.${claim}`,
+    `sasl.oauthbearer.expected.${claim}`,
+    `must be set with ${JWKS_URL}; set it to the ${claim} of your provider's tokens, or set ` +
+      `${allowKey}=true to accept any ${claim}`,
   );
 }
 
@@ -136,21 +137,11 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
     keyUse: "sig-or-absent",
     headers: () => ({ accept: "application/json, application/jwk-set+json" }),
   };
-  const hasAudience = config.list(AUDIENCE).length > 0;
-  if (!hasAudience) rejectIfVerificationRequired(config, "audience");
-  if (config.text(ISSUER) === null) rejectIfVerificationRequired(config, "issuer");
+  if (config.text(ISSUER) === null) requireUnverifiedAllowed(config, "issuer");
   const warnings: string[] = [];
-  const allowsAnyAudience = config.boolean("sasl.oauthbearer.allow.unverified.audience");
-  if (!hasAudience && allowsAnyAudience) {
+  if (config.list(AUDIENCE).length === 0) {
+    requireUnverifiedAllowed(config, "audience");
     warnings.push(`OAUTHBEARER accepts tokens for any audience; set ${AUDIENCE}`);
-  } else if (!hasAudience) {
-    warnings.push(
-      "OAUTHBEARER rejects every token that has an audience, and accepts tokens without one; " +
-        `set ${AUDIENCE}`,
-    );
-  }
-  if (config.text(ISSUER) === null && !config.boolean("sasl.oauthbearer.allow.unverified.issuer")) {
-    warnings.push(`OAUTHBEARER accepts tokens from any issuer; set ${ISSUER}`);
   }
   if (config.text(HANDLER) === UNSECURED_VALIDATOR) {
     warnings.push(
@@ -161,10 +152,6 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   const subjectClaim = config.text("sasl.oauthbearer.sub.claim.name") ?? "sub";
   const userOf = (claims: Claims) => {
     requireExpected(claims);
-    // RFC 7519, 4.1.3: a recipient that is not named in "aud" must reject the token.
-    if (!hasAudience && !allowsAnyAudience && (claims.aud ?? null) !== null) {
-      throw new TokenError(`the token has an audience, but ${AUDIENCE} is not set`);
-    }
     if (typeof claims.iat !== "number" || claims.iat < 0) {
       throw new TokenError('the token has no valid "iat" claim');
     }

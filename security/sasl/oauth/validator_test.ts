@@ -9,7 +9,12 @@ import { parseJwks } from "../../../lib/crypto/jwt.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { silentLog } from "../../../lib/logging/log_output.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
-import { IdentityProvider, jwksOf, SigningKey } from "../../testing/identity_provider.ts";
+import {
+  EXPECTED_CLAIMS,
+  IdentityProvider,
+  jwksOf,
+  SigningKey,
+} from "../../testing/identity_provider.ts";
 import { type CheckToken } from "../tokens.ts";
 import { DOCUMENT_BYTES_MAX } from "./endpoint.ts";
 import { JwksCache, JwksUnavailableError, REFRESH_WAIT_MS_MAX } from "./jwks_cache.ts";
@@ -68,29 +73,21 @@ async function assertUsers(check: CheckToken, cases: [Claims, string | null][]):
   }
 }
 
-Deno.test("JWT validator: allow.unverified.audience applies only without an expected audience", async () => {
-  await using provider = new IdentityProvider(jwksOf(KEY));
-  const { validator } = setUp();
-  const base = { "sasl.oauthbearer.jwks.endpoint.url": provider.url };
-  const allowing = { ...base, "sasl.oauthbearer.allow.unverified.audience": "true" };
-  const expecting = { ...allowing, "sasl.oauthbearer.expected.audience": "other" };
-  await assertUsers(validator(base, {}), [[{}, null]]);
-  await assertUsers(validator(allowing, {}), [[{}, "alice"]]);
-  await assertUsers(validator(expecting, {}), [[{}, null]]);
-});
-
-Deno.test("JWT validator: an explicit allow.unverified=false requires the expected claim", async () => {
+Deno.test("JWT validator: an issuer and an audience are required, unless allow.unverified waives them", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const { validator } = setUp();
   for (const prefix of ["", "listener.name.external."]) {
-    for (const claim of ["audience", "issuer"]) {
-      const expected = `sasl.oauthbearer.expected.${claim}`;
-      const strict = {
+    for (const [name, claim] of [["audience", "aud"], ["issuer", "iss"]]) {
+      const expected = `sasl.oauthbearer.expected.${name}`;
+      const base = {
+        ...EXPECTED_CLAIMS,
         "sasl.oauthbearer.jwks.endpoint.url": provider.url,
-        [`${prefix}sasl.oauthbearer.allow.unverified.${claim}`]: "false",
+        [expected]: "",
       };
-      assertThrows(() => validator(strict, {}), ConfigError, expected);
-      await assertUsers(validator({ ...strict, [expected]: "other" }, {}), [[{}, null]]);
+      assertThrows(() => validator(base, {}), ConfigError, expected);
+      const allowing = { ...base, [`${prefix}sasl.oauthbearer.allow.unverified.${name}`]: "true" };
+      await assertUsers(validator(allowing, {}), [[{ [claim]: "any" }, "alice"]]);
+      await assertUsers(validator({ ...allowing, [expected]: "other" }, {}), [[{}, null]]);
     }
   }
 });

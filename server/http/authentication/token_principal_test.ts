@@ -5,7 +5,9 @@ import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { authenticateClient } from "../../../security/sasl/client_authentication.ts";
 import {
+  EXPECTED_CLAIMS,
   IdentityProvider,
+  ISSUED_FOR_KAFKA,
   jwksOf,
   SigningKey,
 } from "../../../security/testing/identity_provider.ts";
@@ -27,6 +29,7 @@ function start(provider: IdentityProvider, configs: Configs): Promise<TestBroker
     ...SECURED,
     "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
     "super.users": `User:admin;User:${APPLICATION}`,
+    ...EXPECTED_CLAIMS,
     ...configs,
     [JWKS_URL]: provider.url,
   }, { httpAddress: "127.0.0.1:0" });
@@ -34,7 +37,7 @@ function start(provider: IdentityProvider, configs: Configs): Promise<TestBroker
 
 function sign(claims: object): string {
   const now = Math.floor(Date.now() / 1000);
-  return KEY.sign({ sub: "id-1", iat: now, exp: now + 600, ...claims });
+  return KEY.sign({ ...ISSUED_FOR_KAFKA, sub: "id-1", iat: now, exp: now + 600, ...claims });
 }
 
 const bearer = (claims: object) => ({ authorization: `Bearer ${sign(claims)}` });

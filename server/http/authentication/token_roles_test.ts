@@ -5,6 +5,7 @@ import { ConfigError } from "../../../config/parse.ts";
 import { isUnknownSecurityKey } from "../../../config/security_keys.ts";
 import { unsecuredToken } from "../../../security/sasl/token_source.ts";
 import {
+  EXPECTED_CLAIMS,
   IdentityProvider,
   jwksOf,
   SigningKey,
@@ -37,7 +38,15 @@ const start = (configs: Configs) =>
 
 function claims(extra: object): Record<string, unknown> {
   const now = Math.floor(Date.now() / 1000);
-  return { sub: "carol", iss: "issuer", typ: "Bearer", iat: now, exp: now + 600, ...extra };
+  return {
+    sub: "carol",
+    iss: "issuer",
+    aud: "kafka",
+    typ: "Bearer",
+    iat: now,
+    exp: now + 600,
+    ...extra,
+  };
 }
 
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
@@ -105,10 +114,7 @@ Deno.test("token roles: the claim can be nested, or have dots in its name", asyn
 Deno.test("token roles: Kafka's and Strimzi's validators apply them, and log why a token is invalid", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const validators: Configs[] = [
-    {
-      "sasl.oauthbearer.jwks.endpoint.url": provider.url,
-      "sasl.oauthbearer.expected.issuer": "issuer",
-    },
+    { "sasl.oauthbearer.jwks.endpoint.url": provider.url, ...EXPECTED_CLAIMS },
     {
       [HANDLER]: STRIMZI_VALIDATOR,
       [`${PREFIX}.sasl.jaas.config`]:
@@ -128,7 +134,13 @@ Deno.test("token roles: Kafka's and Strimzi's validators apply them, and log why
 });
 
 Deno.test("token roles: a local client needs credentials even without an authorizer", async () => {
-  await using node = await start({ ...UNSECURED, ...BY_GROUPS, "authorizer.class.name": "" });
+  await using node = await start({
+    ...UNSECURED,
+    ...BY_GROUPS,
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0",
+    "authorizer.class.name": "",
+    "super.users": "",
+  });
   assertEquals(await roleOf(node, {}), 401);
 });
 

@@ -14,7 +14,12 @@ import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
 import { createAcl } from "../../../security/testing/acls.ts";
-import { jwksOf, SigningKey } from "../../../security/testing/identity_provider.ts";
+import {
+  EXPECTED_CLAIMS,
+  ISSUED_FOR_KAFKA,
+  jwksOf,
+  SigningKey,
+} from "../../../security/testing/identity_provider.ts";
 import * as streams from "./streams.ts";
 import { ABORTED, type Open, StreamsFixture } from "./streams.ts";
 import { waitUntil, withTimeout } from "../../../lib/testing/wait.ts";
@@ -168,7 +173,7 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
 
   for (const { name, headers, ended } of open) {
     assertEquals(await withTimeout(name, ended), "closed 1008", name);
-    const isValidAgain = /readded$|new role/.test(name) || headers.cookie?.includes("_browser_");
+    const isValidAgain = /(readded|new role)$/.test(name);
     assertEquals(await fixture.status(headers, "GET", "/session"), isValidAgain ? 200 : 401, name);
   }
   for (const cookie of kept) assertEquals(await fixture.status(cookie, "GET", "/session"), 200);
@@ -183,10 +188,11 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
   await using fixture = await StreamsFixture.start({
     "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
     "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(path).href,
+    ...EXPECTED_CLAIMS,
   });
   const iat = Math.floor(Date.now() / 1000);
   const sessionOf = (key: SigningKey) =>
-    fixture.session(bearer(key.sign({ sub: "admin", iat, exp: iat + 600 })));
+    fixture.session(bearer(key.sign({ ...ISSUED_FOR_KAFKA, sub: "admin", iat, exp: iat + 600 })));
   const cookies = [await sessionOf(withdrawn), await sessionOf(kept)];
   const { ended } = await live(fixture, cookies[0]);
   // This rebuilds the listener's mechanisms.
