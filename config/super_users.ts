@@ -5,3 +5,12 @@ import type { BrokerConfig } from "./broker_config.ts";
 export function superUsers(config: BrokerConfig): string[] {
   return config.string("super.users").split(";").map((user) => user.trim()).filter(Boolean);
 }
+
+/**
+ * The principals that this node knows to be super users on the brokers. A dedicated controller
+ * often lists User:ANONYMOUS only because the nodes connect to it without a login.
+ */
+export function brokerSuperUsers(config: BrokerConfig): string[] {
+  const isBroker = config.list("process.roles").includes("broker");
+  return superUsers(config).filter((user) => isBroker || user !== "User:ANONYMOUS");
+}

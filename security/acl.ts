@@ -38,6 +38,33 @@ export const PermissionType = { UNKNOWN: 0, ANY: 1, DENY: 2, ALLOW: 3 } as const
 export type OperationName = keyof typeof AclOperation;
 export type ResourceTypeName = keyof typeof ResourceType;
 
+/** The operations of each resource type (`AclEntry.supportedOperations`). */
+export const SUPPORTED_OPERATIONS = {
+  TOPIC: [
+    "READ",
+    "WRITE",
+    "CREATE",
+    "DELETE",
+    "ALTER",
+    "DESCRIBE",
+    "DESCRIBE_CONFIGS",
+    "ALTER_CONFIGS",
+  ],
+  GROUP: ["READ", "DELETE", "DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"],
+  CLUSTER: [
+    "CREATE",
+    "ALTER",
+    "DESCRIBE",
+    "CLUSTER_ACTION",
+    "DESCRIBE_CONFIGS",
+    "ALTER_CONFIGS",
+    "IDEMPOTENT_WRITE",
+  ],
+  TRANSACTIONAL_ID: ["WRITE", "DESCRIBE", "TWO_PHASE_COMMIT"],
+  DELEGATION_TOKEN: ["DESCRIBE"],
+  USER: ["CREATE_TOKENS", "DESCRIBE_TOKENS"],
+} as const satisfies Partial<Record<ResourceTypeName, readonly OperationName[]>>;
+
 /** An ACL as stored in the metadata log. */
 export type Acl = MetadataRecordData<"AccessControlEntryRecord">;
 

@@ -27,16 +27,21 @@ function rangeOf({ host, permissionType }: Acl): AddressRange | null {
   return permissionType === PermissionType.DENY ? parseAddressRange(host) : null;
 }
 
-/** Returns why the controller rejects a host, or null. Like Kafka, it accepts host names. */
+/** Returns why a host is malformed, or null. As in Kafka, a host name is well-formed. */
 export function aclHostProblem(host: string): string | null {
   if (host === "") return "Host pattern cannot be null or empty";
   if (!host.includes("/") || parseRange(host) !== null) return null;
   return `Invalid CIDR notation '${host}': expected a range such as 10.0.0.0/8 or 2001:db8::/32`;
 }
 
+/** Listeners bind to these to accept all clients, but no client has them as its address. */
+const UNSPECIFIED_ADDRESSES: readonly string[] = ["0.0.0.0", "::"];
+
 /** Whether the host is text that no client has as its address, such as a host name. */
 export function matchesNoClient(host: string): boolean {
-  return host !== WILDCARD && !host.includes("/") && canonicalAddress(host) === null;
+  if (host === WILDCARD || host.includes("/")) return false;
+  const address = canonicalAddress(host);
+  return address === null || UNSPECIFIED_ADDRESSES.includes(address);
 }
 
 /** Returns a test of whether an ACL applies to a client, whose address is in Java's notation. */

@@ -1,6 +1,7 @@
 /** `acl list|add|remove`: manages access control lists. */
 import { type AclBinding, createAcls, deleteAcls, describeAcls } from "../../client/admin/acls.ts";
 import { ArgumentError, type Arguments, type Option } from "../../lib/text/args.ts";
+import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import {
   AclOperation,
   CLUSTER_NAME,
@@ -12,12 +13,17 @@ import {
   resourceTypeText,
 } from "../../security/acl.ts";
 import { aclHostProblem, matchesNoClient } from "../../security/acl_host.ts";
+import {
+  canMatchTopic,
+  ineffectiveDenyProblem,
+  isCheckedOperation,
+} from "../../security/ineffective_deny.ts";
 import { principalTypeWarning } from "../../security/principal.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
-import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
+import { confirm } from "../confirm.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
-import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
@@ -96,6 +102,19 @@ function aclsFrom(args: Arguments): AclBinding[] {
   );
 }
 
+/**
+ * Omits pairs such as Write on a group from `read,write --topic T --group G`. A pair stays, and the
+ * cluster rejects it, if its operation or its resource would otherwise be missing.
+ */
+function withoutUncheckedPairs(acls: readonly AclBinding[]): AclBinding[] {
+  const checked = acls.filter(isCheckedOperation);
+  const operations = new Set(checked.map(({ operation }) => operation));
+  const types = new Set(checked.map(({ resourceType }) => resourceType));
+  return acls.filter((acl) =>
+    isCheckedOperation(acl) || !operations.has(acl.operation) || !types.has(acl.resourceType)
+  );
+}
+
 const NAME_ADVICE = "Repeat the option for several names, or use --prefix without a *";
 
 /** Returns an option's names without the wildcard, which has no special meaning as a prefix. */
@@ -104,10 +123,7 @@ function plainNames(args: Arguments, option: string): string[] {
 }
 
 function impossibleTopics(args: Arguments): string[] {
-  const isDotPrefix = (name: string): boolean => args.has("prefix") && /^\.\.?$/.test(name);
-  return plainNames(args, "topic").filter((name) =>
-    topicNameProblem(name) !== null && !isDotPrefix(name)
-  );
+  return args.texts("topic").filter((name) => !canMatchTopic(name, args.has("prefix")));
 }
 
 function impossibleTopicError(name: string): ArgumentError {
@@ -126,16 +142,19 @@ function warnOfUnlikelyValues(args: Arguments): void {
       printError(`Warning: --${option} ${JSON.stringify(name)} matches literally. ${NAME_ADVICE}.`);
     }
   }
-  for (const host of args.texts("host").filter(matchesNoClient)) {
-    const quoted = JSON.stringify(host);
-    printError(`Warning: --host ${quoted} matches no client. Use an IP address or a CIDR range.`);
-  }
 }
 
-function warnOfPrincipalTypes(acls: readonly Pick<AclBinding, "principal">[]): void {
-  for (const warning of new Set(acls.map(({ principal }) => principalTypeWarning(principal)))) {
-    if (warning !== null) printError(`Warning: ${warning}.`);
-  }
+function ineffectiveAclWarning(acl: AclBinding): string | null {
+  const ofHost = `The host ${JSON.stringify(acl.host)} matches no client. Use an IP address or a ` +
+    "CIDR range";
+  return principalTypeWarning(acl.principal) ?? ineffectiveDenyProblem(acl) ??
+    (matchesNoClient(acl.host) ? ofHost : null);
+}
+
+/** Takhin rejects a new DENY that has no effect, but stores an ALLOW. Kafka stores both. */
+function warnOfIneffective(stored: readonly AclBinding[]): void {
+  const warnings = new Set(stored.flatMap((acl) => ineffectiveAclWarning(acl) ?? []));
+  for (const warning of [...warnings].sort()) printError(`Warning: ${warning}.`);
 }
 
 const columnsOf = (binding: AclBinding) => ({
@@ -166,14 +185,15 @@ export const aclList: Command = {
   run(args) {
     noArguments(args);
     return withCluster(args, async (cluster) => {
-      const rows = (await describeAcls(cluster)).map(columnsOf);
+      const acls = await describeAcls(cluster);
+      const rows = acls.map(columnsOf);
       rows.sort((a, b) => JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
       if (args.has("json")) { for (const row of rows) printLine(JSON.stringify(row)); }
       else if (rows.length > 0) {
         const head = Object.keys(rows[0]).map((each) => each.toUpperCase());
         for (const line of table(head, rows.map((row) => Object.values(row)))) printLine(line);
       }
-      warnOfPrincipalTypes(rows);
+      warnOfIneffective(acls);
       return ExitCode.OK;
     });
   },
@@ -195,16 +215,20 @@ export const aclAdd: Command = {
   options: ACL_OPTIONS,
   notes: NOTES,
   run(args) {
-    const acls = aclsFrom(args);
+    const acls = args.has("deny") ? withoutUncheckedPairs(aclsFrom(args)) : aclsFrom(args);
     const [impossible] = impossibleTopics(args);
     if (impossible !== undefined) throw impossibleTopicError(impossible);
     for (const problem of args.texts("host").map(aclHostProblem)) {
       if (problem !== null) throw new ArgumentError(`--host: ${problem}`);
     }
     warnOfUnlikelyValues(args);
-    warnOfPrincipalTypes(acls);
     return withCluster(args, async (cluster) => {
-      await createAcls(cluster, acls);
+      await createAcls(cluster, acls).catch((error) => {
+        const isPartial = acls.length > 1 && codeOf(error) === ErrorCode.INVALID_REQUEST;
+        if (isPartial) printError("Only the valid ACLs were added; see `takhin acl list`.");
+        throw error;
+      });
+      warnOfIneffective(acls);
       printResult(
         args,
         { added: acls.map(columnsOf) },
@@ -215,13 +239,62 @@ export const aclAdd: Command = {
   },
 };
 
+/** Stays below the number of records that the controller writes for one request. */
+const REMOVALS_PER_REQUEST = 1_000;
+
+function reportMatching(args: Arguments, matching: readonly AclBinding[]): number {
+  return reportDryRun(
+    args,
+    { removed: [], matching: matching.map(columnsOf) },
+    `Would remove ${pluralize(matching.length, "ACL")}.`,
+    ...matching.map((acl) => `  ${aclText(acl)}`),
+  );
+}
+
+function reportRemoved(args: Arguments, removed: readonly AclBinding[]): number {
+  printResult(
+    args,
+    { removed: removed.map(columnsOf) },
+    `Removed ${pluralize(removed.length, "ACL")}.`,
+  );
+  return ExitCode.OK;
+}
+
+function removeAll(args: Arguments): Promise<number> {
+  const isFiltered = [...Object.keys(RESOURCES), "host"].some((name) => args.texts(name).length) ||
+    ["cluster", "prefix", "deny"].some((name) => args.has(name));
+  if (isFiltered || args.positional.length > 0) {
+    throw new ArgumentError("--all removes every ACL; omit it, or omit the user and the filters");
+  }
+  return withCluster(args, async (cluster) => {
+    const acls = await describeAcls(cluster);
+    if (args.has("dry-run")) return reportMatching(args, acls);
+    if (acls.length > 0 && !await confirm(args, `Remove ${pluralize(acls.length, "ACL")}?`)) {
+      throw new InputError("canceled; no ACL was removed");
+    }
+    const removed: AclBinding[] = [];
+    // The DENYs go last, so that an interruption does not leave an ALLOW unrestricted.
+    const ordered = acls.toSorted((a, b) => b.permissionType - a.permissionType);
+    for (const filters of chunks(ordered, REMOVALS_PER_REQUEST)) {
+      removed.push(...await deleteAcls(cluster, filters));
+    }
+    return reportRemoved(args, removed);
+  });
+}
+
 export const aclRemove: Command = {
   name: "acl remove",
   summary: "Remove ACLs",
-  usage: "acl remove USER OPERATION,... [OPTION]...",
-  options: { ...ACL_OPTIONS, "dry-run": DRY_RUN_OPTION },
+  usage: "acl remove (USER OPERATION,... | --all) [OPTION]...",
+  options: {
+    ...ACL_OPTIONS,
+    all: { summary: "Remove every ACL of the cluster" },
+    yes: { letter: "y", summary: "Do not ask for confirmation of --all" },
+    "dry-run": DRY_RUN_OPTION,
+  },
   notes: NOTES,
   run(args) {
+    if (args.has("all")) return removeAll(args);
     const filters = aclsFrom(args);
     return withCluster(args, async (cluster) => {
       // Other tools can create an ACL with an impossible name, and it must stay removable.
@@ -237,21 +310,11 @@ export const aclRemove: Command = {
         const matching: AclBinding[] = [];
         for (const filter of filters) matching.push(...await describeAcls(cluster, filter));
         warnOfUnmatched(filters, matching);
-        return reportDryRun(
-          args,
-          { removed: [], matching: matching.map(columnsOf) },
-          `Would remove ${pluralize(matching.length, "ACL")}.`,
-          ...matching.map((acl) => `  ${aclText(acl)}`),
-        );
+        return reportMatching(args, matching);
       }
       const removed = await deleteAcls(cluster, filters);
       warnOfUnmatched(filters, removed);
-      printResult(
-        args,
-        { removed: removed.map(columnsOf) },
-        `Removed ${pluralize(removed.length, "ACL")}.`,
-      );
-      return ExitCode.OK;
+      return reportRemoved(args, removed);
     });
   },
 };

@@ -62,7 +62,7 @@ Deno.test("acl commands: every resource and host applies, and impossible names a
   );
   const acl = (line: string) =>
     run("acl", ...line.split(" "), `-b127.0.0.1:${secured.node.port}`, "--command-config", path);
-  const all = "ann read --deny --prefix=no --topic a --topic b --topic a --group g --group h " +
+  const all = "ann describe --deny --prefix=no --topic a --topic b --topic a --group g --group h " +
     "--transactional-id x --transactional-id y --host 10.0.0.1 --host 10.0.0.2";
   assertEquals(await acl(`add ${all}`), { code: 0, out: "Added 12 ACLs.\n", err: "" });
   assertEquals(JSON.parse((await acl(`remove ${all} --dry-run --json`)).out).matching.length, 12);
@@ -80,11 +80,17 @@ Deno.test("acl commands: every resource and host applies, and impossible names a
   }
   assertEquals((await acl("list")).err, "");
   for (const principal of ["Group:payments", "Group:sales", "user:alice", "Users:a"]) {
-    const { code, out, err } = await acl(`add ${principal} read,write --deny --topic t --json`);
+    const { code, out, err } = await acl(`add ${principal} read,write --topic t --json`);
     assertEquals([code, Object.keys(JSON.parse(out)), lines(err).length], [0, ["added"], 1]);
     assertMatch(err, new RegExp(`^Warning: .*"${principal.split(":")[0]}".*DENY denies nothing`));
   }
   const { code, out, err } = await acl("list --json");
   assertEquals([code, err.match(/"\w+"/g)], [0, ['"Group"', '"Users"', '"user"']]);
   for (const line of lines(out)) assertEquals(Object.keys(JSON.parse(line)).length, 6);
+
+  // Write does not apply to a group, but each operation and resource has a DENY that does.
+  assertEquals((await acl("add ann read,write --deny --topic t --group g")).out, "Added 3 ACLs.\n");
+  const partial = await acl("add ann read --deny --topic t --cluster");
+  assertEquals(partial.code, 1);
+  assertMatch(partial.err, /^Only the valid ACLs were added.*READ does not apply/s);
 });

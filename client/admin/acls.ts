@@ -1,4 +1,5 @@
 /** Describes, creates and deletes ACLs. Each function throws the first error, such as SECURITY_DISABLED. */
+import { KafkaError } from "../../protocol/errors.ts";
 import { DescribeAcls } from "../../protocol/messages/29_describe_acls.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAcls } from "../../protocol/messages/31_delete_acls.ts";
@@ -9,6 +10,7 @@ import {
   PermissionType,
   ResourceType,
 } from "../../security/acl.ts";
+import { ineffectiveDenyProblem } from "../../security/ineffective_deny.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 /** The numbers are values of the enums in `security/acl.ts`. */
@@ -45,6 +47,17 @@ export async function describeAcls(
   const { resources, ...response } = await cluster.request(DescribeAcls, toProtocol(filter));
   requireNoError(response.errorCode, response.errorMessage);
   return resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
+}
+
+/** Throws the controller's `KafkaError` for the first DENY that would have no effect, for a dry run. */
+export function requireEffectiveDenies(
+  acls: readonly AclBinding[],
+  superUsers: readonly string[],
+): void {
+  for (const acl of acls) {
+    const problem = ineffectiveDenyProblem(acl, superUsers);
+    if (problem !== null) throw new KafkaError("INVALID_REQUEST", problem);
+  }
 }
 
 export async function createAcls(

@@ -1,4 +1,5 @@
 /** Controller operations for CreateAcls (30) and DeleteAcls (31). */
+import { brokerSuperUsers } from "../../config/super_users.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -21,6 +22,7 @@ import {
 } from "../../security/acl.ts";
 import { matchesAcl } from "../../security/acl_filter.ts";
 import { aclHostProblem } from "../../security/acl_host.ts";
+import { ineffectiveDenyProblem } from "../../security/ineffective_deny.ts";
 import { AclOwners } from "../image/mirror_acl_owners.ts";
 import {
   type ApiError,
@@ -80,15 +82,16 @@ const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 
 /**
  * Handles CreateAcls. Each ACL succeeds or fails independently. An existing ACL produces no record,
- * and succeeds even if its host would now be rejected. A mirror's copy becomes a local ACL.
+ * and succeeds even if it would now be rejected. A mirror's copy becomes a local ACL.
  */
 export function* createAcls(
   { creations }: CreateAclsRequest,
-  { image, random }: ControllerContext,
+  { image, config, random }: ControllerContext,
 ): Steps<ControllerResult<CreateAclsResponse>> {
   const records: MetadataRecord[] = [];
   const existing = yield* setInSteps(yield* mapInSteps(image.acls.values(), bindingKey));
   const owners = AclOwners.of(image);
+  const superUsers = brokerSuperUsers(config);
   const copies = new Set<Acl>();
   const results = yield* mapInSteps(creations, (creation): ApiError => {
     const problem = validateAcl(creation);
@@ -99,8 +102,8 @@ export function* createAcls(
     const copy = owners && image.acls.get(owners.copyId(acl));
     if (copy) copies.add(copy);
     if (!existing.has(content)) {
-      const hostProblem = aclHostProblem(acl.host);
-      if (hostProblem !== null) return apiError("INVALID_REQUEST", hostProblem);
+      const rejection = aclHostProblem(acl.host) ?? ineffectiveDenyProblem(acl, superUsers);
+      if (rejection !== null) return apiError("INVALID_REQUEST", rejection);
       existing.add(content);
       const { resourceType, resourceName, principal, host, operation, permissionType } = acl;
       records.push(metadataRecord("AccessControlEntryRecord", 0, {

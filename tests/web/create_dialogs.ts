@@ -112,8 +112,13 @@ export const CREATE_DIALOGS: Scenarios = {
       operation: "read",
       permission: "deny",
     };
-    const create = ["Group:interns", "User:eve"].map((principal) => ({ ...acl, principal }));
-    await change(fixture, "POST", "/acls", { create });
+    await change(fixture, "POST", "/acls", { create: [{ ...acl, principal: "User:eve" }] });
+    // The controller rejects such a DENY, so it can only come from Kafka or an earlier release.
+    await page.route(/\/acls\?/, async (route) => {
+      const list = await (await route.fetch()).json();
+      const items = [...list.items, { ...acl, principal: "Group:interns" }];
+      await route.fulfill({ json: { ...list, items } });
+    });
     await page.reload();
     await expectText(row(page, "Group:interns"), "Denies nothing");
     assertEquals(await row(page, "User:eve").getByText("nothing").count(), 0);

@@ -7,7 +7,7 @@ import { readMirrorSettings } from "../../../client/mirror/state.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { type AclDraft, createAcl } from "../../../security/testing/acls.ts";
 import { MirrorPair, type PairNode } from "../../support/mirror/mirror_pair.ts";
-import { SECURED } from "../../support/secured_broker.ts";
+import { SECURED, storeAcls } from "../../support/secured_broker.ts";
 import { addTopic } from "../../support/topics.ts";
 
 const OPEN = {
@@ -109,7 +109,10 @@ const STEPS: Record<string, (pair: MirrorPair) => Promise<void>> = {
   async "an ACL whose principal type matches no user is reported"(pair) {
     const acl = createAcl("", { name: "typed", permission: "DENY" });
     const principals = ["Group:payments", "user:alice", "ApiKey:ci"];
-    await createAcls(pair.source.client, principals.map((principal) => ({ ...acl, principal })));
+    await storeAcls(
+      pair.source.node.broker,
+      principals.map((principal) => ({ ...acl, principal })),
+    );
     // A DENY for a group may restrict an included user at the source.
     for (const options of [[], ["--include-principals", "a"]]) {
       const text = about((await check(pair, ...options)).warnings, "acls");

@@ -4,9 +4,11 @@ import {
   createAcls,
   deleteAcls,
   describeAcls,
+  requireEffectiveDenies,
 } from "../../../../client/admin/acls.ts";
 import { nullOn } from "../../../../client/admin/requests.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
+import { brokerSuperUsers } from "../../../../config/super_users.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   AccessChangeQuery,
@@ -96,7 +98,7 @@ const change = operation({
   query: AccessChangeQuery,
   body: AclsChange,
   response: AclsChanged,
-  run: async ({ query: { dryRun = false }, body }, { cluster }) => {
+  run: async ({ query: { dryRun = false }, body }, { cluster, serviceHost }) => {
     const existing = await allAcls(cluster);
     if (existing === null) {
       throw new KafkaError("SECURITY_DISABLED", "No Authorizer is configured on the broker");
@@ -104,6 +106,8 @@ const change = operation({
     const names = new Set(existing.map(nameOf));
     const created = (body.create ?? []).filter((acl) => !names.has(nameOf(acl)));
     const deleted = (body.delete ?? []).filter((acl) => names.has(nameOf(acl)));
+    // A dry run must fail too, and the controller would still create the request's other ACLs.
+    requireEffectiveDenies(created.map(toBinding), brokerSuperUsers(serviceHost.config));
     if (!dryRun && created.length > 0) await createAcls(cluster, created.map(toBinding));
     if (!dryRun && deleted.length > 0) await deleteAcls(cluster, deleted.map(toBinding));
     return { dryRun, warnings: [], created, deleted };

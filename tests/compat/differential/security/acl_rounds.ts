@@ -40,7 +40,10 @@ export class AclRounds {
       return { ...acl, resourcePatternType: patternType };
     });
     const { results } = await this.admin.get(CreateAcls, 3, { creations });
-    const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE);
+    // Only Kafka stores a DENY that cannot match. The round's probes then prove that it has no effect.
+    const failed = results.find(({ errorCode, errorMessage }) =>
+      errorCode !== ErrorCode.NONE && !errorMessage?.startsWith("The DENY has no effect")
+    );
     if (failed !== undefined) throw new Error(`failed to create an ACL: ${failed.errorMessage}`);
     await until(async () => {
       const { resources } = await this.admin.get(DescribeAcls, 3, {

@@ -152,7 +152,8 @@ function aclResources(): Resource[] {
     };
     const isTopic = resourceType === TOPIC;
     const admin = aclResource(acl(`${team ?? "shared"}-admin`, AclOperation.ALL, ALLOW), team);
-    const deny = aclResource(acl("*", AclOperation.WRITE, DENY), isTopic ? team : null);
+    const denied = resourceType === GROUP ? AclOperation.DELETE : AclOperation.WRITE;
+    const deny = aclResource(acl("*", denied, DENY), isTopic ? team : null);
     return [
       isTopic ? admin : { ...admin, restrictedBy: deny },
       aclResource(acl(`${team ?? "shared"}-reader`, AclOperation.READ, ALLOW), team),
