@@ -27,8 +27,9 @@ Deno.test("no broker key is declared in two files", async () => {
   const names: string[] = [];
   for await (const file of Deno.readDir(new URL("./broker/", import.meta.url))) {
     if (file.name === "mod.ts" || file.name === "one_node_defaults.ts") continue;
-    const exported: Record<string, ConfigKeys> = await import(`./broker/${file.name}`);
-    names.push(...Object.values(exported).flatMap((keys) => Object.keys(keys)));
+    const exported: Record<string, ConfigKeys | string> = await import(`./broker/${file.name}`);
+    const tables = Object.values(exported).filter((each) => typeof each !== "string");
+    names.push(...tables.flatMap((keys) => Object.keys(keys)));
   }
   const expected = Object.keys(BROKER_CONFIGS);
   assertEquals(names.sort(), expected.sort());

@@ -3,6 +3,7 @@ import type { Controller } from "../cluster/controller/controller.ts";
 import { sweepTokens, tokenSecret } from "../cluster/controller/delegation_tokens.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import type { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
+import { AUTHORIZER } from "../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";
@@ -60,9 +61,6 @@ export const gateModule = new LazyModule(() =>
 
 /** How often key and certificate files are checked for changes. */
 const RELOAD_INTERVAL_MS = 60_000;
-
-/** The class name of Kafka's authorizer, which selects Takhin's built-in equivalent. */
-export const AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 /** Throws `ConfigError` for an unsupported authorizer. */
 function createAuthorizer(config: BrokerConfig): Authorizer | null {

@@ -1,5 +1,6 @@
 /** Finds settings that are valid on their own, but have no effect with this node's listeners. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { AUTHORIZER, AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import {
   type ListenerKey,
@@ -13,6 +14,7 @@ import {
 import { listOf } from "../../config/parse.ts";
 import { isSecurityKey, isSecuritySetting } from "../../config/security_keys.ts";
 import { appliesTo } from "../../config/security_rules.ts";
+import { superUsers } from "../../config/super_users.ts";
 import { canonicalAddress } from "../../lib/net/ip_address.ts";
 import { HTTP_LISTENER } from "../network/https_listeners.ts";
 import type { Endpoint } from "./endpoints.ts";
@@ -214,10 +216,13 @@ export class IgnoredSettings {
       return safeToIgnore("listeners ignore it; write listener.name.LISTENER.MECHANISM." + name);
     }
     if (name === "max.connections.per.ip.overrides") return checkHostNames(value);
-    const needsAuthorizer = name === "super.users" ||
+    const needsAuthorizer = (name === "super.users" && superUsers(this.config).length > 0) ||
       (name === "allow.everyone.if.no.acl.found" && value === "false");
-    if (needsAuthorizer && this.config.string("authorizer.class.name") === "") {
-      return safeToIgnore("authorizer.class.name is not set, so all clients have full access");
+    if (needsAuthorizer && this.config.string(AUTHORIZER_KEY) === "") {
+      return unsafeToIgnore(
+        "without an authorizer, all clients would have full access; set " +
+          `${AUTHORIZER_KEY}=${AUTHORIZER}, or remove the key`,
+      );
     }
     return null;
   }

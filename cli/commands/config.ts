@@ -8,6 +8,7 @@ import { environmentName } from "../config/keys.ts";
 import { loadRawConfig } from "../config/load.ts";
 import { CONFIG_OPTIONS } from "../config/options.ts";
 import { runStartupChecks } from "../config/startup_checks.ts";
+import { runStoredChecks } from "../config/stored_checks.ts";
 import { configValues, type Origin, originText, type RawConfig } from "../config/sources.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
@@ -19,15 +20,18 @@ export const configCheck: Command = {
   summary: "Validate a configuration without starting a node",
   usage: "config check [--config FILE] [--set KEY=VALUE]... [--json]",
   options: { ...CONFIG_OPTIONS, json: JSON_OPTION },
+  notes: "It also reads the node's metadata, if there is any. The node may be running.",
   async run(args) {
     const rawConfig = loadRawConfig(args);
     const ignored = (await runStartupChecks(rawConfig)).map(({ key, reason }) => ({ key, reason }));
     for (const { key, reason } of ignored) {
       printError(`${key} has no effect: ${reason}`);
     }
+    const warnings = await runStoredChecks(rawConfig);
+    for (const warning of warnings) printError(`Warning: ${warning}`);
     printResult(
       args,
-      { isValid: true, keysSet: rawConfig.size, ignored },
+      { isValid: true, keysSet: rawConfig.size, ignored, warnings },
       `The configuration is valid: ${pluralize(rawConfig.size, "key is", "keys are")} set.`,
     );
     return ExitCode.OK;

@@ -132,7 +132,6 @@ const SAFE: readonly Case[] = [
   [PLAINTEXT, "listener.name.plaintext.connections.max.reauth.ms", "0", "does not use SASL"],
   [PLAINTEXT, "listener.name.other.ssl.client.auth", "none", "not a listener"],
   [PLAINTEXT, "max.connections.per.ip.overrides", "127.0.0.1:5,app-1:5", "replace app-1 with"],
-  [PLAINTEXT, "super.users", "User:admin", "authorizer.class.name is not set"],
   [PLAINTEXT, "listener.name.plaintext.max.connections", "5", "per listener"],
   [PLAINTEXT, "listener.name.other.num.network.threads", "5", "not a listener"],
   [PLAINTEXT, "listener.name.http.ssl.keystore.type", "PEM", "https://"],

@@ -4,6 +4,11 @@
  */
 import { boolean, type ConfigKeys, password, string } from "../define.ts";
 
+export const AUTHORIZER_KEY = "authorizer.class.name";
+
+/** The class name of Kafka's authorizer, which selects Takhin's built-in equivalent. */
+export const AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 /** Validates `User:a;User:b`. Commas are part of a name, as in a certificate subject. */
 function superUsersProblem(text: string): string | null {
   const users = text.split(";").map((each) => each.trim()).filter((each) => each !== "");

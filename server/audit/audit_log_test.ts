@@ -80,7 +80,10 @@ Deno.test("audit log: a dedicated file records changes and denials with their pr
 });
 
 Deno.test("audit log: without an authorizer, changes are not written to the node's log", async () => {
-  await using secured = await SecuredBroker.start({ "authorizer.class.name": "" });
+  await using secured = await SecuredBroker.start({
+    "authorizer.class.name": "",
+    "super.users": "",
+  });
   await createTopic(secured.admin, "t");
   assertEquals(secured.node.logger.of("change"), []);
 });

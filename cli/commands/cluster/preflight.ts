@@ -26,6 +26,7 @@ import { loadRawConfig } from "../../config/load.ts";
 import { CONFIG_OPTIONS } from "../../config/options.ts";
 import { configValues, type RawConfig } from "../../config/sources.ts";
 import { runStartupChecks } from "../../config/startup_checks.ts";
+import { runStoredChecks } from "../../config/stored_checks.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printResult } from "./result.ts";
 import {
@@ -81,6 +82,7 @@ class Preflight extends PreflightChecks {
     ];
     for (const { key, reason } of ignored) this.warn(key, `no effect: ${reason}`);
     for (const [key, value] of this.missing) await checkMissingSetting(this, file, key, value);
+    for (const warning of await runStoredChecks(settings)) this.warn("config", warning);
   }
 
   private async read(cluster: ClusterClient): Promise<void> {

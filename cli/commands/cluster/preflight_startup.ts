@@ -6,16 +6,14 @@ import { endpointsOf } from "../../../broker/configs/endpoints.ts";
 import { checkNodeConfig, type IgnoredKey } from "../../../broker/configs/node_config.ts";
 import { listenerSpecs } from "../../../broker/network/listeners.ts";
 import type { Findings } from "../../../client/mirror/check/findings.ts";
+import { AUTHORIZER, AUTHORIZER_KEY } from "../../../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import type { Configs } from "../../../server/local_cluster/node_configs.ts";
-import { AUTHORIZER } from "../../../server/node_security.ts";
 import { checkStart } from "../../../server/start_broker.ts";
 import { JAAS_FILE } from "../../config/jaas_option.ts";
 
 export const MISSING_SETTING = "the node runs with this security setting, but the file lacks it";
-
-const AUTHORIZER_KEY = "authorizer.class.name";
 
 /** Replaces a secret that Kafka does not report, in checks that only need to know that it is set. */
 const HIDDEN_VALUE = "hidden";

@@ -1,6 +1,7 @@
 import type { ConfigEntry, DescribedConfigs } from "../../../client/admin/configs.ts";
 import type { Quorum } from "../../../client/admin/quorum.ts";
 import type { Finding } from "../../../client/mirror/check/findings.ts";
+import { AUTHORIZER, AUTHORIZER_KEY } from "../../../config/broker/authorizer.ts";
 import { BrokerConfig, ConfigSource } from "../../../config/broker_config.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
@@ -15,7 +16,9 @@ import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
+import { createAcl } from "../../../security/testing/acls.ts";
 import { writeProperties } from "../../../tests/support/processes/node_site.ts";
+import { storeAcls } from "../../../tests/support/secured_broker.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 import { run } from "../../testing/run.ts";
@@ -238,7 +241,9 @@ Deno.test("cluster preflight: the file must have the running security settings t
   };
   const prefix = "listener.name.plaintext.";
   assertFindings(await check("ssl.key.password", null), /^block .*lacks it; add it/);
-  assertFindings(await check("super.users", "User:a"), /^block .*lacks it; add it/);
+  const authorized = { ...FILE, [AUTHORIZER_KEY]: AUTHORIZER };
+  assertFindings(await check("super.users", "User:a", authorized), /^block .*lacks it; add it/);
+  assertFindings(await check("super.users", "User:a"), /^warn .*without an authorizer/);
   assertFindings(await check("authorizer.class.name", "a.B"), /^block .*=org.*StandardAuthorizer/);
   assertFindings(await check(`${prefix}ssl.client.auth`, "required"), /^warn .*does not use TLS/);
   assertFindings(await check(`${prefix}plain.sasl.jaas.config`, null), /^warn .*does not use SASL/);
@@ -329,7 +334,8 @@ Deno.test("cluster preflight: checks that the principal is denied are unknown, n
     ],
   );
   await admin("acl add ApiKey:ci read --group g");
-  await admin("acl add Group:payments read --deny --group g");
+  const deny = createAcl("", { type: "GROUP", name: "g", permission: "DENY" });
+  await storeAcls(node.broker, [{ ...deny, principal: "Group:payments" }]);
   const { blockers, warnings } = await preflight(server, file);
   assertFindings(
     { blockers, warnings: warnings.filter(({ resource }) => resource === "acls"), unknown: [] },

@@ -19,14 +19,9 @@ const CONFIG = {
   "metadata.max.retention.bytes": "2000",
   "internal.metadata.log.segment.bytes": "8192",
   "internal.metadata.delete.delay.millis": "0",
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "super.users": "User:ANONYMOUS",
 };
-
-/** Only Kafka runs with an authorizer, which it needs to create and list the ACLs. */
-const KAFKA_CONFIG = [
-  "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-  "super.users=User:ANONYMOUS",
-  "",
-].join("\n");
 
 /** Kafka checks for deletable files once a minute. Takhin also checks after each snapshot. */
 const CLEANED_TIMEOUT_MS = 150_000;
@@ -77,16 +72,12 @@ const ACCESS_RECORDS = [
 class Cluster {
   private constructor(
     private readonly site: NodeSite,
-    private readonly kafkaSite: NodeSite,
     private readonly tools: KafkaTools,
   ) {}
 
   static async create(tools: KafkaTools): Promise<Cluster> {
     const directory = await emptyDirectory(dataDirectory("metadata_snapshots"));
-    const site = await createSite(directory, CONFIG);
-    const config = joinPath(directory, "kafka.properties");
-    await Deno.writeTextFile(config, await Deno.readTextFile(site.config) + KAFKA_CONFIG);
-    return new Cluster(site, { ...site, config }, tools);
+    return new Cluster(await createSite(directory, CONFIG), tools);
   }
 
   /**
@@ -103,7 +94,7 @@ class Cluster {
   }
 
   async withKafka(run: (node: RunningNode) => Promise<void>): Promise<void> {
-    await this.with(await startKafka(this.kafkaSite), run);
+    await this.with(await startKafka(this.site), run);
   }
 
   async withTakhin(run: (node: RunningNode) => Promise<void>): Promise<void> {
