@@ -238,6 +238,14 @@ export function isCoordinatorTopic(name: string): boolean {
   return COORDINATOR_TOPICS.has(name);
 }
 
+/**
+ * The `isInternal` flag of a topic's metadata, by which clients omit it from lists and pattern
+ * subscriptions. A subscription that matched one of Connect's topics would fail on reading it.
+ */
+export function isFlaggedInternal(name: string): boolean {
+  return isCoordinatorTopic(name) || CONNECT_TOPICS.includes(name);
+}
+
 function nameOf({ name }: InternalTopic, config: BrokerConfig): string {
   return typeof name === "string" ? name : config.string(name.key);
 }
@@ -252,7 +260,7 @@ function findByName(name: string, auditTopic: string): InternalTopic | undefined
     (name !== "" && name === auditTopic ? AUDIT : undefined);
 }
 
-/** Whether a topic is shown as internal. Kafka's `isInternal` flag covers only the coordinators' topics. */
+/** Whether a topic is shown as internal. `isFlaggedInternal` covers only some of these. */
 export function isSystemTopic(name: string, auditTopic = ""): boolean {
   return findByName(name, auditTopic) !== undefined;
 }

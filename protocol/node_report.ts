@@ -60,3 +60,9 @@ export interface PeersReport {
     readonly ignoresStaticVoters?: true;
   };
 }
+
+/** An entry of the report `owners`, which lists the connectors that run with a SCRAM password. */
+export interface ConnectorOwner {
+  readonly connector: string;
+  readonly scramUser: string;
+}

@@ -164,6 +164,8 @@ function nodeReports(
     localReport: async (kind) =>
       kind === "connect"
         ? connect().localTasks()
+        : kind === "owners"
+        ? await connect().connectorOwners()
         : kind === "mirror"
         ? mirror().report()
         : kind === "storage"

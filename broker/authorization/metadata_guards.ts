@@ -1,11 +1,11 @@
 /** Authorizes the metadata APIs. A topic is hidden from clients that may not describe it. */
+import { isFlaggedInternal } from "../../config/internal_topics.ts";
 import { filterInSteps, mapInSteps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata, type MetadataRequest } from "../../protocol/messages/03_metadata.ts";
 import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
-import { isInternalTopic } from "../../storage/topic_partition.ts";
 import { AUTHORIZED_OPERATIONS_OMITTED } from "../handlers/shared/authorized_operations.ts";
 import type { Access } from "./access.ts";
 import { authorizeEach, type Guard, guard } from "./guard.ts";
@@ -56,7 +56,7 @@ const metadata = guard(Metadata, function* (request, access) {
       return topicId === ZERO_UUID ? deny(topic, ZERO_UUID, false) : deny(null, topicId, false);
     }
     return !isForbiddenCreation(topic, request, access) ||
-      deny(topic, ZERO_UUID, isInternalTopic(topic));
+      deny(topic, ZERO_UUID, isFlaggedInternal(topic));
   };
   const allowed = isAll ? topics : yield* filterInSteps(topics!, isAuthorized);
   // In version 0, an empty list means all topics.

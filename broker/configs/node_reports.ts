@@ -28,6 +28,7 @@ const REPORT_KINDS = [
   "build",
   "keys",
   "stalls",
+  "owners",
 ] as const;
 
 export type ReportKind = typeof REPORT_KINDS[number];

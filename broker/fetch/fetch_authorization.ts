@@ -6,6 +6,7 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { TOPIC_NAME_LENGTH_MAX } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { Access } from "../authorization/access.ts";
+import { isReservedTopic } from "../authorization/connect_topics.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import type { FetchResult } from "./fetch_sessions.ts";
 import { failedPartition } from "./partition_data.ts";
@@ -36,6 +37,7 @@ export function* classifyPartitions(
   const errorOf = ({ topic, index }: FetchPartition) => {
     if (isDeniedReplica) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (topic === null) return ErrorCode.UNKNOWN_TOPIC_ID;
+    if (isReservedTopic(topic, context)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (!isReplica && access?.permits("READ", "TOPIC", topic) === false) {
       return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     }

@@ -4,6 +4,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { VERIFIED_BYTES_MAX } from "../../storage/segment/read_checks.ts";
+import { isReservedTopic } from "../authorization/connect_topics.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { NO_RECORDS } from "./partition_data.ts";
 import type { PartitionData } from "./fetch_partition.ts";
@@ -11,13 +12,16 @@ import type { PartitionData } from "./fetch_partition.ts";
 /** The client must be authorized as a follower. Throws `KafkaError`. */
 export async function fetchForRepair(
   { topics }: FetchRequest,
-  { services: { replicas, image } }: RequestContext,
+  context: RequestContext,
 ): Promise<FetchResponse> {
+  const { replicas, image } = context.services;
   if (topics.length !== 1 || topics[0].partitions.length !== 1) {
     throw new KafkaError("INVALID_REQUEST", "A repair fetches exactly one partition");
   }
   const [{ topicId, partitions: [{ partition, fetchOffset }] }] = topics;
-  const { log } = replicas.require(topicNameOf(image, topicId) ?? "", partition);
+  const topic = topicNameOf(image, topicId) ?? "";
+  if (isReservedTopic(topic, context)) throw new KafkaError("TOPIC_AUTHORIZATION_FAILED");
+  const { log } = replicas.require(topic, partition);
   if (log.topicId !== topicId) throw new KafkaError("INCONSISTENT_TOPIC_ID");
   const data = await log.newRead().run(() => readVerified(log, fetchOffset));
   return { responses: [{ topicId, partitions: [data] }] };

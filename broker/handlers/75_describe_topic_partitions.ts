@@ -7,6 +7,7 @@ import {
   NO_LEADER,
   type TopicImage,
 } from "../../cluster/image/metadata_image.ts";
+import { isFlaggedInternal } from "../../config/internal_topics.ts";
 import { sortInSteps, type Steps } from "../../lib/async/steps.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -15,7 +16,7 @@ import {
   type DescribeTopicPartitionsRequest,
   type DescribeTopicPartitionsResponse,
 } from "../../protocol/messages/75_describe_topic_partitions.ts";
-import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
+import { topicNameProblem } from "../../storage/topic_partition.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { TOPIC_OPERATIONS } from "./shared/authorized_operations.ts";
@@ -77,7 +78,7 @@ function describe(
   return {
     name: topic.name,
     topicId: topic.id,
-    isInternal: isInternalTopic(topic.name),
+    isInternal: isFlaggedInternal(topic.name),
     partitions,
     topicAuthorizedOperations: TOPIC_OPERATIONS,
   };
@@ -90,7 +91,7 @@ function unknownTopic(name: string): TopicResponse {
       : ErrorCode.INVALID_TOPIC_EXCEPTION,
     name,
     topicId: ZERO_UUID,
-    isInternal: isInternalTopic(name),
+    isInternal: isFlaggedInternal(name),
     topicAuthorizedOperations: TOPIC_OPERATIONS,
   };
 }

@@ -22,8 +22,7 @@ import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { WaitingSteps } from "../dispatch/incremental.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import { interBrokerListener } from "../network/listeners.ts";
+import { isReservedTopic } from "../authorization/connect_topics.ts";
 import type { Write } from "./acknowledgment.ts";
 import { prepareBatch } from "./offloading.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
@@ -346,7 +345,8 @@ function appendPartition(
   if (isInternalTopic(topic) && clientId !== ADMIN_CLIENT_ID) {
     return rejected(ErrorCode.INVALID_TOPIC_EXCEPTION);
   }
-  if (topic === CONNECT_CONFIGS_TOPIC && !mayWriteConnectConfigs(context)) {
+  // Such a record would make the brokers open connections and files, even without an HTTP address.
+  if (topic === CONNECT_CONFIGS_TOPIC && isReservedTopic(topic, context)) {
     return rejected(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   }
   let partition: Partition | undefined;
@@ -420,16 +420,4 @@ function failureResponse(
     batchIndexErrorMessage: message,
   }));
   return { ...response, logStartOffset, recordErrors, errorMessage: error.message };
-}
-
-/**
- * Keeps Kafka clients from writing connector configs if there is no authorizer. Such a record would make
- * the brokers open connections and files, even if their HTTP addresses are unreachable or disabled.
- * Without ACLs, only the listener and the client ID identify another broker.
- */
-function mayWriteConnectConfigs({ services, client, clientId }: RequestContext): boolean {
-  const { authorizer, config, image, nodeId } = services;
-  if (authorizer !== null || client.isNode) return true;
-  return client.listener === interBrokerListener(config) &&
-    image.brokers.keys().some((id) => id !== nodeId && clientId === nodeClientId(id));
 }

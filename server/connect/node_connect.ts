@@ -5,6 +5,7 @@ import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import type { OwnerCredential } from "../../connect/store/connector.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { BudgetUsage } from "../../lib/budget_usage.ts";
+import type { ConnectorOwner } from "../../protocol/node_report.ts";
 import type { Caller, ClusterTaskReports, ConnectHost, TaskReport } from "../../services/host.ts";
 import type { RemoteTasks, WorkerReport } from "../monitoring/node_view.ts";
 import type { Jobs } from "./jobs.ts";
@@ -57,6 +58,10 @@ export class NodeConnect implements ConnectHost {
 
   async fenceTasks(connector: string, taskCount: number): Promise<void> {
     await (await import("./cluster_operations.ts")).fenceTasks(this.node, connector, 0, taskCount);
+  }
+
+  async connectorOwners(): Promise<ConnectorOwner[]> {
+    return await (await import("./connector_owners.ts")).readConnectorOwners(this.node);
   }
 
   async holdOffset(): Promise<number> {

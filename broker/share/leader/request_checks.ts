@@ -3,6 +3,7 @@ import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { isValidMemberId } from "../../../coordinator/group/share/member.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { Access } from "../../authorization/access.ts";
+import { isReservedTopic } from "../../authorization/connect_topics.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
 import { areShareGroupsEnabled } from "./share_leader.ts";
 
@@ -62,6 +63,7 @@ export class PartitionChecks {
       this.lastImage = image;
       this.topic = image.topicsById.get(topicId);
       this.isAuthorized = this.topic !== undefined &&
+        !isReservedTopic(this.topic.name, this.context) &&
         (this.access?.permits("READ", "TOPIC", this.topic.name) ?? true);
     }
     if (this.topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;

@@ -2,6 +2,7 @@
  * Resolves subscription patterns against the cluster's topics. This runs after the heartbeat that
  * triggers it, in chunks, so that many topics or slow patterns do not block other requests.
  */
+import { CONNECT_TOPICS } from "../../../config/internal_topics.ts";
 import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult, ShardContext } from "../../runtime/shard.ts";
@@ -74,7 +75,9 @@ export class PatternResolution {
       yield;
       const topics = new Set<string>();
       for (const name of pattern === null ? [] : image.topicsByName.keys()) {
-        if (isAllowed(source, name) && pattern!.matches(name)) topics.add(name);
+        // Consumers cannot read Connect's topics, and would fail if they were assigned one.
+        const isReadable = !CONNECT_TOPICS.includes(name) && isAllowed(source, name);
+        if (isReadable && pattern!.matches(name)) topics.add(name);
         yield;
       }
       resolved.set(source, { topics, version: image.offset, timestamp });

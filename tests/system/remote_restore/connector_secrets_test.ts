@@ -6,7 +6,7 @@ import { systemRandom as random } from "../../../lib/random.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { DirectIo } from "../../../storage/remote/direct_io.ts";
 import { batchesIn } from "../../../storage/remote/object_builder.ts";
-import { ConnectNode, fileSink } from "../../support/connect/connect_node.ts";
+import { committedRecords, ConnectNode, fileSink } from "../../support/connect/connect_node.ts";
 import { KEYS, Site, succeeded } from "./fixture.ts";
 
 const SECRET = "a-database-password";
@@ -62,6 +62,9 @@ Deno.test("remote restore: connectors that are older than the encryption key rea
   assertEquals(new Set(await storedEncryption(site)), new Set([true]));
   succeeded(await site.restore("new/node-1", "--apply", "--force"));
   await using cluster = await site.start("new", 1);
-  const configs = await site.clientOf(cluster).consume(CONNECT_CONFIGS_TOPIC);
+  // Only brokers can read this topic.
+  using client = cluster["brokers"].get(1)!.serviceHost.internalClient("test");
+  const configs = (await committedRecords(client, CONNECT_CONFIGS_TOPIC))
+    .map(({ value }) => new TextDecoder().decode(value!));
   assertEquals(configs.filter((each) => each.includes(SECRET)).length, 2);
 });
