@@ -392,7 +392,7 @@ export const COMMAND_TABLE: readonly ClassifiedEntry[] = [
   },
   {
     name: "user remove",
-    summary: "Remove a SCRAM user and end their connections, sessions and connectors",
+    summary: "Remove a SCRAM user, and revoke their API keys, delegation tokens and sessions",
     isDestructive: true,
     load: async () => (await import("./commands/user.ts")).userRemove,
   },

@@ -1,11 +1,10 @@
 /** `api-key create|list|revoke`: manages the keys that authenticate HTTP clients. */
-import { brokerResource, readConfigs, writeConfigs } from "../../client/admin/configs.ts";
+import { describeApiKeys } from "../../client/api_keys.ts";
+import { brokerResource, writeConfigs } from "../../client/admin/configs.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import {
   API_KEY_NAME_RULE,
   apiKeyConfig,
-  type ApiKeyInfo,
-  apiKeyNameOf,
   isApiKeyName,
   type Role,
   ROLES,
@@ -14,8 +13,8 @@ import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { parseDurationMs } from "../../lib/text/units.ts";
 import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import { createApiKey, looksLikeApiKey } from "../../security/api_keys.ts";
+import { unknownPrincipalReason } from "../../security/ineffective_deny.ts";
 import { parsePrincipal, type Principal } from "../../security/principal.ts";
 import { redactSecrets } from "../../security/redact.ts";
 import {
@@ -37,22 +36,10 @@ import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 const LOOKUPS_MAX = 10;
 const LOOKUP_BACKOFF_MS = 100;
 
-type NamedKey = ApiKeyInfo & { readonly name: string };
-
-async function describe(cluster: ClusterClient): Promise<NamedKey[]> {
-  const configs = await readConfigs(cluster, brokerResource());
-  return configs.flatMap(({ name: config, value }) => {
-    const name = apiKeyNameOf(config);
-    return name === null || value === null
-      ? []
-      : [{ name, ...parsePlainJson(value) as ApiKeyInfo }];
-  });
-}
-
 /** Whether a key exists. An unexpected result is checked again, since the previous command may have changed it. */
 async function exists(cluster: ClusterClient, name: string, expected: boolean): Promise<boolean> {
   for (let lookups = 1;; lookups++) {
-    const isListed = (await describe(cluster)).some((each) => each.name === name);
+    const isListed = (await describeApiKeys(cluster)).some((each) => each.name === name);
     if (isListed === expected || lookups === LOOKUPS_MAX) return isListed;
     await sleep(systemClock, LOOKUP_BACKOFF_MS);
   }
@@ -96,8 +83,8 @@ function expiryFrom(text: string | undefined, nowMs: number): number | null {
 
 function principalFrom(text: string | undefined): Principal | null {
   if (text === undefined) return null;
-  const principal = parsePrincipal(text);
-  if (principal !== null) return principal;
+  // With another principal, the key would escape every DENY, and the removal of its user.
+  if (unknownPrincipalReason(text) === null) return parsePrincipal(text);
   throw new ArgumentError(`--principal: "${text}" is not of the form User:NAME`);
 }
 
@@ -114,7 +101,7 @@ export const apiKeyCreate: Command = {
     },
     principal: {
       value: "User:NAME",
-      summary: "Principal whose ACLs apply to the key (default: ApiKey:NAME)",
+      summary: "User whose ACLs apply, and whose removal revokes the key (default: ApiKey:NAME)",
     },
     expires: {
       value: "TIME",
@@ -160,7 +147,7 @@ export const apiKeyList: Command = {
   run(args) {
     noArguments(args);
     return withCluster(args, async (cluster) => {
-      const keys = (await describe(cluster)).sort((a, b) => a.name < b.name ? -1 : 1);
+      const keys = (await describeApiKeys(cluster)).sort((a, b) => a.name < b.name ? -1 : 1);
       if (args.has("json")) { for (const key of keys) printLine(JSON.stringify(key)); }
       else if (keys.length > 0) {
         const rows = keys.map(({ name, role, principal, created, expires }) => [
@@ -183,7 +170,7 @@ export const apiKeyRevoke: Command = {
     return withCluster(args, async (cluster) => {
       const existed = await exists(cluster, name, true);
       if (args.has("dry-run")) {
-        const key = (await describe(cluster)).find((each) => each.name === name);
+        const key = (await describeApiKeys(cluster)).find((each) => each.name === name);
         if (key === undefined) throw new InputError(`API key ${redactSecrets(name)} not found`);
         const text = `Would revoke API key ${name} (role ${key.role}, created ${key.created}).`;
         return reportDryRun(args, { ...key, revoked: false }, text);

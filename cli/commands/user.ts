@@ -1,4 +1,6 @@
 /** `user list|add|remove`: manages SCRAM credentials. */
+import { apiKeysOf } from "../../client/api_keys.ts";
+import { readNodeReport } from "../../client/admin/node_report.ts";
 import {
   describeUsers,
   removeUser,
@@ -8,20 +10,29 @@ import {
 } from "../../client/admin/scram_passwords.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
-import { connectorNameOf, decodeConnector } from "../../connect/store/config_records.ts";
-import { PartitionReplay } from "../../connect/store/partition_replay.ts";
-import { awaitWithTimeout } from "../../lib/async/clock.ts";
-import { silentLog } from "../../lib/logging/log_output.ts";
+import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
+import { messageOf } from "../../lib/error_message.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
+import type { ConnectorOwner } from "../../protocol/node_report.ts";
 import type { ClientConfig } from "../connection/client_config.ts";
-import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "../command.ts";
+import {
+  type Command,
+  ExitCode,
+  InputError,
+  JSON_OPTION,
+  noArguments,
+  onlyArgument,
+} from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { printLine } from "../format/output.ts";
+import { printError, printLine } from "../format/output.ts";
 import { PASSWORD_FILE_OPTION, readPassword } from "../format/password.ts";
 import { printResult } from "../format/result.ts";
 import { DRY_RUN_OPTION, reportDryRun } from "../dry_run.ts";
 
 const LOOKUP_MS_MAX = 10_000;
+/** Bounds the wait for a broker whose metadata lags behind the controller. */
+const KEY_LOOKUPS_MAX = 30;
+const KEY_LOOKUP_BACKOFF_MS = 100;
 const HINT = "Give each a valid credential with `takhin connector alter NAME --take-ownership`.";
 
 function userChangeOptions({ security }: ClientConfig): UserChange {
@@ -33,22 +44,39 @@ async function mechanismsOf(cluster: ClusterClient, name: string): Promise<strin
   return users.flatMap(({ credentials }) => credentials.map(({ mechanism }) => mechanism));
 }
 
-/** Reads the config topic, so the broker denies a caller that may not see every connector. */
+/** The broker denies the report to a caller that may not see every connector. */
 async function connectorsOf(cluster: ClusterClient, user: string): Promise<string[]> {
   if ((await mechanismsOf(cluster, user)).length === 0) return [];
-  const options = { cluster, logger: silentLog, topic: CONNECT_CONFIGS_TOPIC, partition: 0 };
-  const { topics: [{ errorCode }] } = await cluster.metadata([options.topic]);
+  const { topics: [{ errorCode }] } = await cluster.metadata([CONNECT_CONFIGS_TOPIC]);
   if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [];
-  const latest = new Map<string | null, string | null>();
-  await new PartitionReplay(options, () => ({
-    apply: (record) => latest.set(connectorNameOf(record), record.value),
-  })).read();
-  return [...latest].flatMap(([name, value]) => {
-    if (name === null || value === null) return [];
-    const { principal, credential } = decodeConnector(name, value).owner;
-    const kind = credential?.kind ?? "scram";
-    return kind === "scram" && principal.type === "User" && principal.name === user ? name : [];
-  }).sort();
+  const [node] = await cluster.nodes();
+  const owners = await readNodeReport<ConnectorOwner[]>(cluster, node, "owners");
+  if (owners === null) {
+    throw new Error("this needs ClusterAction on the cluster, and brokers later than 0.4.0");
+  }
+  return owners.filter(({ scramUser }) => scramUser === user).map(({ connector }) => connector)
+    .sort();
+}
+
+/** A controller of Apache Kafka or of Takhin 0.4.0 keeps the keys. Throws `InputError`. */
+async function requireKeysRevoked(cluster: ClusterClient, user: string): Promise<void> {
+  for (let lookups = 1;; lookups++) {
+    // Callers who have removed themselves lose their connection.
+    const remaining = await apiKeysOf(cluster, user).catch((error) => messageOf(error));
+    if (!Array.isArray(remaining)) {
+      return printError(`Warning: failed to verify the revocation: ${remaining ?? "denied"}`);
+    }
+    if (remaining.length === 0) return;
+    if (lookups === KEY_LOOKUPS_MAX) {
+      throw new InputError(
+        `removed user ${user}, but the controller has not revoked their API keys and delegation ` +
+          `tokens; run \`takhin api-key revoke\` for ${
+            remaining.join(", ")
+          }, and expire the tokens`,
+      );
+    }
+    await sleep(cluster.clock, KEY_LOOKUP_BACKOFF_MS);
+  }
 }
 
 export const userList: Command = {
@@ -108,24 +136,29 @@ export const userAdd: Command = {
 
 export const userRemove: Command = {
   name: "user remove",
-  summary: "Remove a SCRAM user and end their connections, sessions and connectors",
+  summary: "Remove a SCRAM user, and revoke their API keys, delegation tokens and sessions",
   usage: "user remove NAME [OPTION]...",
   options: { ...CONNECT_OPTIONS, "dry-run": DRY_RUN_OPTION, json: JSON_OPTION },
   run(args) {
     const name = onlyArgument(args, "username");
     return withCluster(args, async (cluster, config) => {
+      const apiKeys = await apiKeysOf(cluster, name);
+      const names = apiKeys?.join(", ") ?? "unknown (this needs DescribeConfigs on the cluster)";
+      const note = names && `\nAPI keys that this revokes: ${names}`;
       if (args.has("dry-run")) {
         const mechanisms = await mechanismsOf(cluster, name);
         if (mechanisms.length === 0) throw userNotFound(name);
         return reportDryRun(
           args,
-          { name, removed: false, mechanisms },
-          `Would remove user ${name} (${mechanisms.join(", ")}).`,
-          "Their connections, sessions and connectors would end. Their ACLs would remain.",
+          { name, removed: false, mechanisms, apiKeys },
+          `Would remove user ${name} (${mechanisms.join(", ")}).${note}`,
+          "Their connections, sessions, delegation tokens and connectors would end. Their ACLs " +
+            "would remain.",
         );
       }
       await removeUser(cluster, name, userChangeOptions(config));
-      printResult(args, { name, removed: true }, `Removed user ${name}.`);
+      if (apiKeys !== null && apiKeys.length > 0) await requireKeysRevoked(cluster, name);
+      printResult(args, { name, removed: true, apiKeys }, `Removed user ${name}.${note}`);
       return ExitCode.OK;
     });
   },

@@ -88,10 +88,13 @@ export async function setPassword(
   // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
   const users = only === undefined ? [] : await describeUsers(cluster, [name]);
   const existing = users.flatMap(({ credentials }) => credentials.map((each) => each.mechanism));
-  for (const mechanism of orderedMechanisms(change)) {
-    const shouldUpsert = only === undefined || only === mechanism.name ||
-      existing.includes(mechanism.name);
-    if (!shouldUpsert && !await deleteCredential(cluster, name, mechanism)) continue;
+  const shouldUpsert = ({ name }: ScramMechanism): boolean =>
+    only === undefined || only === name || existing.includes(name);
+  // Deletions come last, because deleting the only credential would remove the user and their keys.
+  const mechanisms = orderedMechanisms(change)
+    .sort((a, b) => Number(shouldUpsert(b)) - Number(shouldUpsert(a)));
+  for (const mechanism of mechanisms) {
+    if (!shouldUpsert(mechanism) && !await deleteCredential(cluster, name, mechanism)) continue;
     const salt = systemRandom.bytes(SALT_BYTES);
     const saltedPassword = await saltPassword(mechanism, password, salt, iterations);
     const { results: [{ errorCode, errorMessage }] } = await cluster.request(
@@ -105,7 +108,10 @@ export async function setPassword(
 export const userNotFound = (name: string): KafkaError =>
   new KafkaError("RESOURCE_NOT_FOUND", `User ${name} has no SCRAM credentials`);
 
-/** Removes all of the user's credentials. Throws `KafkaError`: RESOURCE_NOT_FOUND if there were none. */
+/**
+ * Removes all of the user's credentials, upon which Takhin's controller revokes their API keys and
+ * delegation tokens. Throws `KafkaError`: RESOURCE_NOT_FOUND if there were none.
+ */
 export async function removeUser(
   cluster: ClusterClient,
   name: string,

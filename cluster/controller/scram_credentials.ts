@@ -1,10 +1,15 @@
-/** Controller operation for AlterUserScramCredentials (51, KIP-554). */
+/**
+ * Controller operation for AlterUserScramCredentials (51, KIP-554). Deleting a user's last
+ * credential removes the user, which revokes their API keys and delegation tokens (ADR 18).
+ */
+import { apiKeyNameOf, parseApiKeyValue } from "../../config/api_keys.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
 } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { principalText, userNamed } from "../../security/principal.ts";
 import {
   deriveScramCredential,
   SCRAM_ITERATIONS_MAX,
@@ -12,6 +17,7 @@ import {
   SCRAM_MECHANISMS,
 } from "../../security/sasl/scram_keys.ts";
 import { scramKey } from "../image/access.ts";
+import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 import {
   type ApiError,
   apiError,
@@ -58,6 +64,58 @@ function credentialRecord(upsertion: Upsertion): MetadataRecord {
   return metadataRecord("UserScramCredentialRecord", 0, { name, mechanism, ...keys });
 }
 
+/** API keys are stored as cluster-wide broker configs. */
+const API_KEYS = { resourceType: ConfigResourceType.BROKER, resourceName: "" } as const;
+
+/** A request alters each user only once, so no other record of it can leave them a credential. */
+function removedPrincipal({ type, data }: MetadataRecord, image: MetadataImage): string | null {
+  if (type !== "RemoveUserScramCredentialRecord") return null;
+  const hasOther = SCRAM_MECHANISMS.some(({ code }) =>
+    code !== data.mechanism && image.scramCredentials.has(scramKey(code, data.name))
+  );
+  return hasOther ? null : principalText(userNamed(data.name));
+}
+
+/** A Kafka controller stores any value. An invalid one authenticates no client. */
+function keyPrincipal(value: string): string | undefined {
+  try {
+    return parseApiKeyValue(value).principal;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Returns the records that must be in one batch with these changes of SCRAM credentials. They
+ * remove the API keys that act as a removed user, and the tokens that such a user owns or requested.
+ */
+function* revocationRecords(
+  changes: readonly MetadataRecord[],
+  image: MetadataImage,
+): Steps<MetadataRecord[]> {
+  const removed = new Set<string | undefined>();
+  for (const change of changes) {
+    yield;
+    const principal = removedPrincipal(change, image);
+    if (principal !== null) removed.add(principal);
+  }
+  if (removed.size === 0) return [];
+  const records: MetadataRecord[] = [];
+  for (const [name, value] of configsOf(image, API_KEYS.resourceType, API_KEYS.resourceName)) {
+    yield;
+    if (apiKeyNameOf(name) === null || !removed.has(keyPrincipal(value))) continue;
+    records.push(metadataRecord("ConfigRecord", 0, { ...API_KEYS, name, value: null }));
+  }
+  for (const { tokenId, owner, requester } of image.delegationTokens.values()) {
+    yield;
+    // The requester received the token's HMAC, and could still authenticate as its owner.
+    if (!removed.has(owner) && !removed.has(requester)) continue;
+    records.push(metadataRecord("RemoveDelegationTokenRecord", 0, { tokenId }));
+  }
+  return records;
+}
+
 /**
  * Handles AlterUserScramCredentials. Each user succeeds or fails independently and may appear only
  * once.
@@ -95,5 +153,8 @@ export function* alterScramCredentials(
     changes,
     ([user, { error }]): Result => ({ user, ...error ?? NO_ERROR }),
   );
-  return { records: yield* mapInSteps(valid, ({ record }) => record()), response: { results } };
+  const records = yield* mapInSteps(valid, ({ record }) => record());
+  // The limit does not apply to these, because a removal must always be possible.
+  const revocations = yield* revocationRecords(records, image);
+  return { records: records.concat(revocations), response: { results } };
 }

@@ -1,5 +1,6 @@
 /** Routes for SCRAM users (RFC 5802), whose credentials are stored in the cluster metadata. */
 import { z } from "zod";
+import { apiKeysOf } from "../../../../client/api_keys.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
 import {
   describeUsers,
@@ -17,7 +18,7 @@ import {
   Users,
   UsersQuery,
 } from "../../api/access.ts";
-import { PAGE_LIMIT } from "../../api/common.ts";
+import { type Notice, PAGE_LIMIT } from "../../api/common.ts";
 import { listPage } from "../../state/list_page.ts";
 import { ConsoleError } from "../console_error.ts";
 import type { ApiContext } from "../context.ts";
@@ -49,6 +50,14 @@ async function requireNewUser({ cluster, serviceHost }: ApiContext, user: string
     ? ". To change the password, select Password in the list of users."
     : ' as a PLAIN user. To add a SCRAM password, run "takhin user add".';
   throw new ConsoleError(409, "DUPLICATE_RESOURCE", `User ${user} already exists${advice}`);
+}
+
+/** `apiKeys` is null if the caller may not list them. */
+function revocationWarnings(apiKeys: readonly string[] | null): Notice[] {
+  if (apiKeys === null || apiKeys.length === 0) return [];
+  const keys = apiKeys.join(", ");
+  const message = `Deleting this user also revokes their API keys: ${keys}.`;
+  return [{ code: "apiKeysRevoked", message, remedy: null, values: { keys } }];
 }
 
 const UserName = z.object({ user: z.string().min(1).max(1_000).meta({ example: "alice" }) });
@@ -101,18 +110,20 @@ const remove = operation({
   path: "/users/{user}",
   tag: "Access",
   summary: "Delete a user's SCRAM credentials",
+  description: "Also revokes the user's API keys and delegation tokens.",
   role: "admin",
   params: UserName,
   query: AccessChangeQuery,
   response: UserChanged,
   run: async ({ params: { user }, query: { dryRun = false } }, context) => {
+    const warnings = revocationWarnings(await apiKeysOf(context.cluster, user));
     if (!dryRun) {
       using cluster = await irrevocableClient(context);
       await removeUser(cluster, user);
     } else if (!(await describeUsers(context.cluster)).some(({ name }) => name === user)) {
       throw userNotFound(user);
     }
-    return { dryRun, warnings: [], name: user };
+    return { dryRun, warnings, name: user };
   },
 });
 
