@@ -3,18 +3,15 @@
  * producers are printed in the format of Kafka's DumpLogSegments, so existing scripts can parse
  * them.
  */
-import { MIRROR_CREDENTIALS } from "../../config/mirror/keys.ts";
+import { basename, dirname } from "node:path";
+import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { messageOf } from "../../lib/error_message.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { toJson } from "../../protocol/codec/json.ts";
 import { ControlType, decodeRaftControlRecord } from "../../protocol/control_records/mod.ts";
-import {
-  decodeMetadataRecord,
-  metadataMessage,
-  type MetadataRecord,
-} from "../../protocol/metadata_records/mod.ts";
+import { decodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
   type BatchView,
   CorruptBatchError,
@@ -39,6 +36,7 @@ import { type Command, ExitCode } from "../command.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { BufferedOutput, printError } from "../format/output.ts";
 import { displayText } from "../format/record_text.ts";
+import { HIDDEN, holdsSecrets, publicMetadataJson } from "../format/stored_secrets.ts";
 
 /** Opens a segment for reading in chunks. */
 function openBatches(path: string): BatchBytes & { close(): void } {
@@ -57,6 +55,19 @@ type Suffix = (typeof SUFFIXES)[number];
 
 function suffixOf(path: string): Suffix | undefined {
   return SUFFIXES.find((suffix) => path.endsWith(suffix));
+}
+
+/** Connect's records have passwords, or may quote them. */
+type Content = "metadata" | "connect" | "data";
+
+/** The path is resolved, because a relative one or a link may not name the partition's directory. */
+function contentOf(path: string): Content {
+  const directory = basename(dirname(Deno.realPathSync(path)));
+  const isOf = (topic: string): boolean => directory.startsWith(`${topic}-`);
+  if (CONNECT_TOPICS.some(isOf)) return "connect";
+  const isMetadata = path.includes(CLUSTER_METADATA_TOPIC) || isOf(CLUSTER_METADATA_TOPIC) ||
+    path.endsWith(".checkpoint");
+  return isMetadata ? "metadata" : "data";
 }
 
 class Dump {
@@ -92,6 +103,7 @@ class Dump {
   }
 
   private batches(path: string): void {
+    const content = contentOf(path);
     const file = openBatches(path);
     let end = 0;
     let nextOffset = 0;
@@ -103,7 +115,7 @@ class Dump {
         } else if (batch.baseOffset < nextOffset) {
           const found = `${batch.baseOffset} follows ${nextOffset - 1}`;
           this.problem(path, `the batch at byte ${position}: offset ${found}`);
-        } else this.records(path, batch, position);
+        } else this.records(path, content, batch, position);
         nextOffset = batch.nextOffset;
         end = position + batch.size;
       }
@@ -118,11 +130,10 @@ class Dump {
     }
   }
 
-  private records(path: string, batch: BatchView, position: number): void {
-    const isMetadata = path.includes(CLUSTER_METADATA_TOPIC) || path.endsWith(".checkpoint");
+  private records(path: string, content: Content, batch: BatchView, position: number): void {
     try {
       for (const record of readRecords(this.cipher.decrypted(batch))) {
-        if (this.withRecords) this.line(recordLine(record, batch, isMetadata));
+        if (this.withRecords) this.line(recordLine(record, batch, content));
       }
     } catch (error) {
       if (error instanceof MissingKeyError) {
@@ -251,7 +262,7 @@ const CONTROL_NAMES = new Map<number, string>(
   Object.entries(ControlType).map(([name, type]) => [type, name]),
 );
 
-function recordLine(record: Record, batch: BatchView, isMetadata: boolean): string {
+function recordLine(record: Record, batch: BatchView, content: Content): string {
   const start = `| offset: ${record.offset} timestamp: ${record.timestamp}`;
   if (batch.isControl) {
     const type = record.key === null ? -1 : record.key[3];
@@ -260,24 +271,17 @@ function recordLine(record: Record, batch: BatchView, isMetadata: boolean): stri
     if (control === undefined) return name;
     return `${name} ${JSON.stringify(toJson(control.message, control.version, control.data))}`;
   }
-  if (isMetadata && record.value !== null) {
-    const decoded = withoutSourceCredentials(decodeMetadataRecord(record.value));
-    const data = toJson(metadataMessage(decoded.type), decoded.version, decoded.data);
+  if (content === "metadata" && record.value !== null) {
+    const decoded = decodeMetadataRecord(record.value);
+    const data = publicMetadataJson(decoded);
     return `${start} ${decoded.type} version ${decoded.version} ${JSON.stringify(data)}`;
   }
   const headers = record.headers.map(([name, value]) =>
     `${displayText(name)}: ${displayText(value)}`
   );
+  const isHidden = content === "connect" ? record.value !== null : holdsSecrets(record);
   return `${start} headers: [${headers.join(", ")}] key: ${displayText(record.key)} ` +
-    `value: ${displayText(record.value)}`;
-}
-
-/** A mirror's credentials give access to another cluster. */
-function withoutSourceCredentials(record: MetadataRecord): MetadataRecord {
-  if (record.type !== "ConfigRecord" || !record.data.name.startsWith(MIRROR_CREDENTIALS)) {
-    return record;
-  }
-  return { ...record, data: { ...record.data, value: record.data.value && "(hidden)" } };
+    `value: ${isHidden ? HIDDEN : displayText(record.value)}`;
 }
 
 function parseBaseOffset(path: string): number {
@@ -335,7 +339,10 @@ export const dumpLog: Command = {
   summary: "Print and verify log segment, index and snapshot files",
   usage: "dump-log FILE... [--records] [--check] [--keys FILE]",
   options: {
-    records: { letter: "r", summary: "Also print each record" },
+    records: {
+      letter: "r",
+      summary: "Also print each record, except for passwords and Connect's state",
+    },
     check: { summary: "Verify the files and print only problems" },
     keys: {
       value: "FILE",

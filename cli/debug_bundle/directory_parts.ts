@@ -1,19 +1,13 @@
 /**
  * Bundle parts read from disk: file listings, state files, the metadata log and recent log lines.
  */
-import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
-import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
-import { toJson } from "../../protocol/codec/json.ts";
-import {
-  decodeMetadataRecord,
-  metadataMessage,
-  type MetadataRecord,
-} from "../../protocol/metadata_records/mod.ts";
+import { decodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
+import { publicMetadataJson } from "../format/stored_secrets.ts";
 import type { Part } from "./bundle.ts";
 
 /** Record types that contain or identify credentials. */
@@ -99,17 +93,6 @@ export function directoryParts(files: FileSystem, config: BrokerConfig, sinceMs:
   ];
 }
 
-/** Hides the values of broker configs that are passwords or unknown keys. */
-function withoutSecrets(record: MetadataRecord): MetadataRecord {
-  if (record.type !== "ConfigRecord" || record.data.value === null) return record;
-  const { resourceType, name } = record.data;
-  const key = brokerConfigKey(name);
-  const isPublic = resourceType !== ConfigResourceType.BROKER ||
-    (key !== undefined && key.type !== "password");
-  const value = isPublic ? hideUrlCredentials(record.data.value) : "(hidden)";
-  return { ...record, data: { ...record.data, value } };
-}
-
 /** Yields a line of JSON, without credentials, for each record in the directory's snapshots and segments. */
 function* metadataLines(files: FileSystem, directory: string): Generator<string> {
   const names = files.list(directory).map(({ name }) => name).sort();
@@ -120,9 +103,8 @@ function* metadataLines(files: FileSystem, directory: string): Generator<string>
       for (const { offset, value } of readRecords(batch)) {
         const record = decodeMetadataRecord(value!);
         if (SECRET.includes(record.type)) continue;
-        const { type, version, data } = withoutSecrets(record);
-        const json = toJson(metadataMessage(type), version, data);
-        yield `${JSON.stringify({ offset, type, data: json })}\n`;
+        const data = publicMetadataJson(record);
+        yield `${JSON.stringify({ offset, type: record.type, data })}\n`;
       }
     }
   }

@@ -18,7 +18,7 @@ import * as workload from "./workload.ts";
  */
 const ALLOWED: Readonly<Record<Kind, readonly RegExp[]>> = {
   "static secret": [/^input/],
-  "dynamic secret": [/^input/, /^command: dump-log/, /^disk: data\/__cluster_metadata/],
+  "dynamic secret": [/^input/, /^disk: data\/__cluster_metadata/],
   "mirror secret": [/^input/, /^disk: data\/__cluster_metadata/],
   "credential": [/^input/, /^command: api-key create/],
   "connector secret": [
@@ -57,6 +57,7 @@ const EXPECTED: Readonly<Partial<Record<Kind, readonly RegExp[]>>> = {
     /^snapshot: .*settings/,
     /^kafka: DescribeConfigs/,
     /^command: config show/,
+    /^command: dump-log/,
     /^http stranger: GET \/api\/v1\/me/,
     /^http view-key: GET \/registry\/subjects$/,
     /^http monitor: GET \/metrics/,
