@@ -1,4 +1,6 @@
 import { existsSync } from "node:fs";
+import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
+import { brokerConfigKey } from "../../config/broker_config.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { Container, helm, podConfig, podTemplate } from "./rendered_chart.ts";
 import { HELM } from "./tools.ts";
@@ -59,7 +61,7 @@ HELM.test("Helm chart: a held pod gets its configuration but no node, and stops 
     process.kill("SIGTERM");
     assertEquals((await process.status).code, 0);
     await Promise.all([stdout.cancel(), process.stderr.cancel()]);
-    assertEquals(await Deno.readTextFile(container.root.join("commands")), "config\n");
+    assertEquals(existsSync(container.root.join("commands")), false);
   }
 });
 
@@ -68,7 +70,7 @@ HELM.test("Helm chart: a pod that is not listed as held starts, also after it wa
     await using container = await Container.create({}, { takhin: RECORDING_TAKHIN });
     await Deno.writeTextFile(container.root.join("held"), "");
     await container.start(heldPods).output();
-    assertEquals(await Deno.readTextFile(container.root.join("commands")), "config\nstart\n");
+    assertEquals(await Deno.readTextFile(container.root.join("commands")), "start\n");
     assertEquals(existsSync(container.root.join("held")), false);
   }
 });
@@ -238,10 +240,52 @@ HELM.test("Helm chart: a broker advertises the address of its own Service", asyn
   }
 });
 
-HELM.test("Helm chart: internal topics are protected, unless the image is known to lack the config", async () => {
-  const key = "takhin.internal.topics.protect";
-  const values = { external: null };
-  assertEquals((await podConfig(values, `takhin.http.address ${key}`))[key], "true");
-  assertEquals((await podConfig(values, ""))[key], "true");
-  assertEquals((await podConfig(values, "takhin.http.address"))[key], undefined);
+/** Kafka hides these too, but they are public. */
+const CERTIFICATE_KEYS = ["ssl.keystore.certificate.chain", "ssl.truststore.certificates"];
+const JAAS = "listener.name.client.plain.sasl.jaas.config";
+
+HELM.test("Helm chart: a literal secret is rejected without being quoted, and the error names the fix", async () => {
+  // The chart sets initial.users itself.
+  const exempt = [...CERTIFICATE_KEYS, "sasl.jaas.config", "initial.users"];
+  const keys = Object.keys(BROKER_CONFIGS)
+    .filter((key) => brokerConfigKey(key)!.type === "password" && !exempt.includes(key));
+  const cases = [
+    ...keys.map((key) => [key, "hunter2"]),
+    ["listener.name.client.ssl.key.password", "${env:A}hunter2"],
+    ["takhin.encryption.keys", "a=${env:A},b=hunter2="],
+    ["rsm.config.storage.aws.secret.access.key", "hunter2"],
+    ["takhin.remote.endpoint", "https://user:hunter2@example.org"],
+    [JAAS, 'M required user_a="${env:A}" user_b="hunter2";'],
+    [JAAS, "M required username=a password = hunter2;"],
+    [JAAS, "M required clientSecret='hunter2';"],
+    [JAAS, 'M required "user_a b"="hunter2";'],
+    [JAAS, 'M required oauth.access.token="hunter2";'],
+  ];
+  for (const [key, value] of cases) {
+    const render = () => helm("template takhin", { config: { [key]: value } });
+    const { message } = await assertRejects(render, Error, "${env:NAME}", key);
+    assertEquals([message.includes(key), message.includes("hunter2")], [true, false], message);
+  }
+});
+
+HELM.test("Helm chart: references to secrets, and configs that have none, are accepted", async () => {
+  const managed = await podConfig({});
+  const publicKeys = Object.keys(BROKER_CONFIGS).filter((key) =>
+    brokerConfigKey(key)!.type !== "password" && !(key in managed) &&
+    !/^(broker\.(id|rack)|log\.dirs?)$/.test(key)
+  );
+  const config = {
+    ...Object.fromEntries([...publicKeys, ...CERTIFICATE_KEYS].map((key) => [key, "a"])),
+    "delegation.token.secret.key": "${env:TOKEN_KEY}",
+    "ssl.key.password": "",
+    "ssl.keystore.password": "${dir:/etc/secrets:password}",
+    "takhin.encryption.keys": "a=${env:A}, b=${env:B}",
+    "takhin.remote.endpoint": "https://example.org:9000/a@b",
+    "sasl.jaas.config": "${env:JAAS}",
+    [JAAS]: 'M required username="a" password="${env:A}" user_a=${env:A};',
+    "listener.name.client.gssapi.sasl.jaas.config": 'M required principal="user_a" useKeyTab=true;',
+    "listener.name.client.oauthbearer.sasl.jaas.config":
+      'M required oauth.check.access.token.type="false" oauth.server.bearer.token.location="/t";',
+  };
+  assertEquals((await podConfig({ config }))[JAAS], config[JAAS]);
 });

@@ -84,9 +84,9 @@ export class Container implements AsyncDisposable {
   }
 }
 
-/** Returns the config that the node of pod 1 gets, with a stand-in for an image that has `keys`. */
-export async function podConfig(values: object, keys = ""): Promise<Record<string, string>> {
-  await using container = await Container.create(values, { takhin: `echo ${keys}` });
+/** Returns the config that the node of pod 1 gets. */
+export async function podConfig(values: object): Promise<Record<string, string>> {
+  await using container = await Container.create(values, { takhin: "true" });
   const { success, stderr } = await container.start().output();
   if (!success) throw new Error(new TextDecoder().decode(stderr));
   const text = await Deno.readTextFile(container.root.join("server.yaml"));

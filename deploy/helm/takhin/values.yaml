@@ -23,9 +23,8 @@ clusterId: ""
 clusterDomain: cluster.local
 
 # Broker configs for all nodes, with flat keys such as `num.partitions: 6`. A value can refer to
-# `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}. Do that for
-# secrets, because the values appear in the pods' specs. Internal topics cannot be deleted unless you
-# override takhin.internal.topics.protect. Quote numbers of 16 digits or more, which Helm may round.
+# `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}. Secrets must,
+# because the values appear in the pods' specs. Quote numbers of 16 digits or more, which Helm may round.
 config: {}
 
 # An upgrade cannot change these. The guide shows how to enlarge the volumes.

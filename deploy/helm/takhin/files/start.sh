@@ -48,20 +48,7 @@ if [ -n "${POD_EXTERNAL_TYPE:-}" ]; then
   advertised=$advertised,EXTERNAL://$external_host:$external_port
 fi
 
-# A release can pin an image that is older than the chart, and a node rejects unknown keys.
-protect=takhin.internal.topics.protect
-unsupported=
-# The image's own defaults avoid loading the program twice.
-keys=$(grep -sF "$protect" /etc/takhin/container.properties || takhin config list) || keys=
-case $keys in
-  *"$protect"*) ;;
-  *takhin.http.address*)
-    echo "takhin: this image lacks $protect, so internal topics can be deleted; upgrade it" >&2
-    unsupported="/^\"$protect\":/d"
-    ;;
-esac
-
-printf '%s\n' "$POD_SERVER_CONFIG" | sed "$unsupported" >"$run/server.yaml"
+printf '%s\n' "$POD_SERVER_CONFIG" >"$run/server.yaml"
 cat >>"$run/server.yaml" <<EOF
 node.id: $id
 process.roles: $roles

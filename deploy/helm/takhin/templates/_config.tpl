@@ -42,7 +42,6 @@ listener.name.{{ . }}.plain.sasl.jaas.config: >-
 {{- $service := printf "%s.%s" $name .Release.Namespace -}}
 default.replication.factor: {{ min 3 (int .Values.replicas) }}
 min.insync.replicas: {{ if ge (int .Values.replicas) 3 }}2{{ else }}1{{ end }}
-takhin.internal.topics.protect: true
 takhin.http.names: {{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }},{{ include "takhin.podDomain" . }}
 {{- if include "takhin.hasConnectPort" . }}
 takhin.connect.address: {{ if .Values.tls.existingSecret }}https://{{ end }}0.0.0.0:8083
@@ -52,6 +51,28 @@ sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- end }}
 {{- end }}
 
+{{/* Not empty if a config's value has a secret, instead of a reference such as ${env:NAME}. Certificates are public. */}}
+{{- define "takhin.hasLiteralSecret" -}}
+{{- $reference := `\$\{[\w.-]+:[^}]+\}` -}}
+{{- $secrets := "" -}}
+{{- if hasSuffix "sasl.jaas.config" .key -}}
+{{- /* An entry that only names a module, a keytab or an endpoint has no secret. */ -}}
+{{- $name := `(?i)(\suser_[^\s=]+|\s["']user_[^"']+|password|secret|passphrase|keystore\.key|client\.assertion|(access|refresh|bearer)\.token)["']?\s*=\s*` -}}
+{{- range regexFindAll (print $name `("[^"]*"|'[^']*'|[^\s;]+)`) .value -1 -}}
+{{- $secrets = print $secrets (regexReplaceAll (print "^" $name) . "" | trimAll `"'`) -}}
+{{- end -}}
+{{- else if eq .key "takhin.encryption.keys" -}}
+{{- /* The ID of a key is public. */ -}}
+{{- $secrets = regexReplaceAll (print `[\w.-]+\s*=\s*` $reference `|,`) .value "" -}}
+{{- else if regexMatch `\.(password|passphrase|secret|(secret|master|keystore|secret\.access)\.key|mirror\.credentials)$|^takhin\.api\.key\.` .key -}}
+{{- $secrets = .value -}}
+{{- else -}}
+{{- /* The password in a URL. */ -}}
+{{- $secrets = regexFind `://[^/:@$]*:[^/@]+@` .value | trimSuffix "@" | trimPrefix (regexFind `://[^/:@$]*:` .value) -}}
+{{- end -}}
+{{- regexReplaceAll $reference $secrets "" | trim -}}
+{{- end }}
+
 {{- define "takhin.config" -}}
 {{- $managed := include "takhin.managedConfig" . | fromYaml -}}
 {{- $perNode := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "log.dirs" "log.dir" "broker.rack" "initial.users" -}}
@@ -59,6 +80,9 @@ sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- range $key, $value := .Values.config -}}
 {{- if or (hasKey $managed $key) (has $key $perNode) -}}
 {{- fail (printf "config: the chart sets %s; remove it from your values" $key) -}}
+{{- end -}}
+{{- if include "takhin.hasLiteralSecret" (dict "key" $key "value" (toString $value)) -}}
+{{- fail (printf "config: %s has a secret that would be readable in the pods' specs; put it in a Secret, add that to extraEnv with valueFrom, and write ${env:NAME} in its place" $key) -}}
 {{- end -}}
 {{- if include "takhin.isRounded" $value -}}
 {{- fail (printf "config: %s is too large for Helm to read exactly as a number; quote it, or use --set-string" $key) -}}
