@@ -75,6 +75,7 @@ Deno.test("--dry-run: shows what would be lost, and leaves the state that the re
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS;User:root",
     "log.initial.task.delay.ms": "3600000",
+    "takhin.internal.topics.protect": "false",
   });
   const { files, node, httpUrl } = connect;
   await Deno.writeTextFile(files.join("lines"), "a\nb\nc\n");

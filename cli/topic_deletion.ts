@@ -23,7 +23,7 @@ export interface DeletionRules {
   readonly protectsInternalTopics: boolean;
 }
 
-/** Returns the defaults if no broker shows its configs to the caller. The controller enforces the real rules. */
+/** Returns Kafka's defaults if no broker shows its configs to the caller. The controller enforces the real rules. */
 export async function readDeletionRules(
   { cluster, monitor }: MonitoredCluster,
 ): Promise<DeletionRules> {

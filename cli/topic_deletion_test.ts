@@ -18,7 +18,10 @@ async function takhin(node: TestBroker, line: string, reply: string | null = nul
 }
 
 Deno.test("internal topics: are marked and confirmed on a terminal, and only cause a warning elsewhere", async () => {
-  await using node = await TestBroker.start({ "takhin.audit.topic": "trail" });
+  await using node = await TestBroker.start({
+    "takhin.audit.topic": "trail",
+    "takhin.internal.topics.protect": "false",
+  });
   for (const name of ["_mine", "_schemas", "trail"]) await takhin(node, `topic create ${name}`);
   for (const reply of ["", "n", "yes?"]) {
     assertEquals((await takhin(node, "topic delete _mine _schemas", reply)).code, 1);
@@ -38,7 +41,7 @@ Deno.test("internal topics: are marked and confirmed on a terminal, and only cau
 });
 
 Deno.test("internal topics: a dry run fails if the topic is protected", async () => {
-  await using node = await TestBroker.start({ "takhin.internal.topics.protect": "true" });
+  await using node = await TestBroker.start();
   await takhin(node, "topic create _schemas");
   for (const flag of ["--dry-run", "--yes"]) {
     const { code, err } = await takhin(node, `topic delete _schemas ${flag}`);

@@ -19,6 +19,7 @@ import {
   groupConfigSynonyms,
   storedGroupConfigText,
 } from "../../config/group_config.ts";
+import { PROTECT_INTERNAL_TOPICS } from "../../config/internal_topics.ts";
 import {
   MIRROR_CREDENTIALS,
   MIRROR_FILTER_KEYS,
@@ -170,10 +171,13 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
     () => brokerKeys(config).map((key) => describe(key, config.value(key), config.synonyms(key))),
   );
   // Clients name these keys to detect whether the broker supports them (ADR 32).
-  const probes = [REASSIGNMENT_RATE, MIRROR_SOURCE, ...MIRROR_FILTER_KEYS].filter((key) =>
-    options.hasKeys && !all.has(key)
-  );
-  return [...all.values(), ...probes.map((key) => describe(key, null, []))];
+  const isAdded = (key: string) => options.hasKeys && !all.has(key);
+  const probes = [REASSIGNMENT_RATE, MIRROR_SOURCE, ...MIRROR_FILTER_KEYS].filter(isAdded)
+    .map((key) => describe(key, null, []));
+  // A dry run of a deletion needs this default, which Kafka and earlier releases do not have.
+  const defaults = [PROTECT_INTERNAL_TOPICS].filter(isAdded)
+    .map((key) => describe(key, config.value(key), config.synonyms(key)));
+  return [...all.values(), ...probes, ...defaults];
 }
 
 function mirrorEntries({ image }: Services, options: DescribeOptions): ConfigEntry[] {

@@ -8,7 +8,7 @@ import { deleteRecords } from "./21_delete_records.ts";
 
 const TIMEOUT_MS = 2000;
 const CHECKPOINT_TIMEOUT_MS = 30_000;
-const CONFIGS = { "takhin.internal.topics.protect": "true", "takhin.audit.topic": "audit" };
+const CONFIGS = { "takhin.audit.topic": "audit" };
 
 interface RequestedTopic {
   readonly name: string;

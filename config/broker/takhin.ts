@@ -185,8 +185,9 @@ export const TAKHIN_CONFIGS = {
   }),
   "takhin.http.auth": string("remote", {
     doc: 'Which HTTP clients must authenticate: "remote" for clients on other machines (all ' +
-      'clients if an authorizer or token roles are configured), "required" for all clients, ' +
-      'including for metrics and health checks, or "none".',
+      "clients if every broker listener requires authentication, or if an authorizer or token " +
+      'roles are configured), "required" for all clients, including for metrics and health ' +
+      'checks, or "none".',
     in: ["remote", "required", "none"],
     internal: true,
   }),
@@ -274,9 +275,9 @@ export const TAKHIN_CONFIGS = {
     isPath: true,
     internal: true,
   }),
-  "takhin.internal.topics.protect": boolean(false, {
+  "takhin.internal.topics.protect": boolean(true, {
     doc: "Whether requests to delete an internal topic or its records are rejected, even for " +
-      "super users. Set it on brokers and controllers.",
+      "super users.",
     update: "cluster-wide",
     internal: true,
   }),

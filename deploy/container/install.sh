@@ -22,7 +22,6 @@ install -d -o takhin -g 0 -m 1777 /var/lib/takhin/data /var/lib/takhin/remote /v
 mkdir /etc/takhin
 cat >/etc/takhin/container.properties <<'END'
 listeners=PLAINTEXT://0.0.0.0:9092
-takhin.internal.topics.protect=true
 END
 
 # Testcontainers and Compose commands edit these scripts of Confluent's image, also with `sed -i`.

@@ -71,7 +71,7 @@ Deno.test("registry: a read does not create the topic", async () => {
 });
 
 Deno.test("registry: the state is reset after the topic is deleted", async () => {
-  await using node = await TestBroker.start();
+  await using node = await TestBroker.start({ "takhin.internal.topics.protect": "false" });
   const registry = sharedRegistry(node.broker.serviceHost);
   for (const name of ["A", "B", "C"]) await register(registry, "orders", name);
   using cluster = node.broker.serviceHost.internalClient("test");

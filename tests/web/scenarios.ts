@@ -41,7 +41,7 @@ export const SUITES = {
     scenarios: { ...PRODUCE, ...FIELD_COLUMNS },
   },
   groups: { settings: QUICK_GROUPS, scenarios: { ...GROUPS, ...SHARE_GROUPS } },
-  schemas: { scenarios: SCHEMAS },
+  schemas: { settings: { "takhin.internal.topics.protect": "false" }, scenarios: SCHEMAS },
   connectors: {
     settings: FAST_START,
     fileDirectoryKey: "takhin.connect.file.dirs",

@@ -65,6 +65,7 @@ async function autoCreate(broker: Broker, topic: string): Promise<void> {
   await until(async () => (await client.metadata([topic], true)).topics[0].errorCode === 0);
 }
 
+const UNPROTECTED = { "takhin.internal.topics.protect": "false" };
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 
 async function problemCodes({ httpUrl }: Broker): Promise<string[]> {
@@ -137,7 +138,7 @@ Deno.test("_schemas: a dedicated controller and a broker both register, with a r
 });
 
 Deno.test("_schemas: a principal without DescribeConfigs can register", async () => {
-  await using secured = await SecuredBroker.start();
+  await using secured = await SecuredBroker.start(UNPROTECTED);
   const { serviceHost } = secured.node.broker;
   await register(secured.node.broker, "A", "A");
   await secured.allow(
@@ -260,7 +261,7 @@ const LOSSES: Record<string, (node: TestBroker) => Promise<void>> = {
 };
 
 Deno.test("_schemas: IDs increase in every context, after any two losses of the topic", async () => {
-  await using node = await TestBroker.start();
+  await using node = await TestBroker.start(UNPROTECTED);
   await sharedRegistry(node.broker.serviceHost)
     .change(({ state }) => setMode(state, ":.imported:old", "IMPORT", false));
   await register(node.broker, ":.imported:old", "Old", 500_000);
@@ -278,7 +279,7 @@ Deno.test("_schemas: IDs increase in every context, after any two losses of the 
 });
 
 Deno.test("_schemas: if it is deleted before an ID was recorded, the operator must set the first ID", async () => {
-  await using node = await TestBroker.start(HTTP);
+  await using node = await TestBroker.start({ ...HTTP, ...UNPROTECTED });
   const { broker } = node;
   await register(broker, "A", "A");
   await resetUsedIds(broker);
@@ -293,7 +294,7 @@ Deno.test("_schemas: if it is deleted before an ID was recorded, the operator mu
 });
 
 Deno.test("_schemas: registering an existing schema records the IDs of earlier versions", async () => {
-  await using node = await TestBroker.start();
+  await using node = await TestBroker.start(UNPROTECTED);
   for (const name of ["A", "B"]) await register(node.broker, name, name);
   await resetUsedIds(node.broker);
   await register(node.broker, "A", "A");

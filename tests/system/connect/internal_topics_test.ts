@@ -78,7 +78,7 @@ async function missingOffsetsAreExplained(connect: ConnectNode): Promise<void> {
 }
 
 Deno.test("connect internal topics", async (t) => {
-  await using connect = await ConnectNode.start();
+  await using connect = await ConnectNode.start({ "takhin.internal.topics.protect": "false" });
   await appendLines(connect.files.join("in"), "a");
   await connect.api.put("source", fileSource("in", "lines"));
   await connect.waitForValues("lines", 1);

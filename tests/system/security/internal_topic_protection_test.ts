@@ -12,9 +12,8 @@ import { TestBroker } from "../../support/test_broker.ts";
 
 const KEY = "takhin.internal.topics.protect";
 
-Deno.test("protected internal topics cannot be deleted or emptied until the protection is lifted", async () => {
+Deno.test("internal topics cannot be deleted or emptied until the protection is lifted", async () => {
   const configs = {
-    [KEY]: "true",
     "takhin.audit.topic": "audit",
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
