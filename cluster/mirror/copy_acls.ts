@@ -9,6 +9,7 @@ import {
   ResourceType,
   WILDCARD,
 } from "../../security/acl.ts";
+import { ineffectiveDenyProblem } from "../../security/ineffective_deny.ts";
 import {
   isDeny,
   isPattern,
@@ -82,7 +83,11 @@ export class AclCopy {
   private problem: string | null = null;
   private lacksDeny = false;
 
-  constructor(private readonly source: SourceAcls, private readonly image: MetadataImage) {
+  constructor(
+    private readonly source: SourceAcls,
+    private readonly image: MetadataImage,
+    private readonly superUsers: readonly string[],
+  ) {
     this.owners = AclOwners.of(image, source.newTopics)!;
     this.unpromoted = new TopicNames(this.owners.ownership.following.concat(source.newTopics));
     this.unpromotedPrincipals = this.unpromoted.principalsIn(source.acls);
@@ -103,7 +108,9 @@ export class AclCopy {
       const id = owners.copyId(acl);
       if (!owners.isInScope(acl, id) || opensTopic(acl, source.isLocalTopic)) continue;
       const hasMoved = owners.hasMoved(acl);
-      const isWithheld = hasMoved && isDeny(acl) && !this.existing.has(id);
+      // No ALLOW may wait for a DENY that this cluster's controller would reject.
+      const isWithheld = hasMoved && isDeny(acl) && !this.existing.has(id) &&
+        ineffectiveDenyProblem(acl, this.superUsers) === null;
       if (isWithheld && acl.resourceType !== ResourceType.TOPIC) this.withheld.push(acl);
       if (hasMoved && !this.isShared(acl)) continue;
       const unsupported = unsupportedAclProblem(acl);

@@ -43,6 +43,7 @@ import {
   SHARED_ACLS,
 } from "../../../config/mirror/model.ts";
 import { sourceOwnedSelector, topicSelector } from "../../../config/mirror/topic_selection.ts";
+import { brokerSuperUsers } from "../../../config/super_users.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";
@@ -210,8 +211,9 @@ export class MetadataPoll {
       return acls.some(isCopiedAcl) ? NO_AUTHORIZER : null;
     }
     for (;;) {
-      const { records, problem, differing } = await this.submit(function* ({ image }) {
-        const response = yield* new AclCopy({ acls, newTopics, isLocalTopic }, image).changes();
+      const { records, problem, differing } = await this.submit(function* ({ image, config }) {
+        const source = { acls, newTopics, isLocalTopic };
+        const response = yield* new AclCopy(source, image, brokerSuperUsers(config)).changes();
         return { records: response.records.slice(0, RECORDS_PER_REQUEST_MAX), response };
       });
       if (records.length > 0) {

@@ -327,6 +327,15 @@ Deno.test("ownership: a new ALLOW is not copied without the DENY that restricts 
   }
 });
 
+Deno.test("ownership: a new ALLOW does not wait for a DENY that cannot be added, because it matches nothing", async () => {
+  const mirror = await twoTeams(acl("allow c read topic *"));
+  await promote(mirror, "a-1");
+  const copied = [...mirror.acls, acl("allow b all group s")];
+  mirror.acls = [...copied, acl("deny * write group s")];
+  await mirror.poll();
+  assertAcls(mirror, copied);
+});
+
 Deno.test("ownership: a topic that is deleted just before the cutover is copied again", async () => {
   for (const isForced of [false, true]) {
     const mirror = await twoTeams();
