@@ -117,7 +117,7 @@ export const CREATE_DIALOGS: Scenarios = {
     await page.route(/\/acls\?/, async (route) => {
       const list = await (await route.fetch()).json();
       const items = [...list.items, { ...acl, principal: "Group:interns" }];
-      await route.fulfill({ json: { ...list, items } });
+      await route.fulfill({ json: { ...list, items, total: items.length } });
     });
     await page.reload();
     await expectText(row(page, "Group:interns"), "Denies nothing");
