@@ -1,5 +1,4 @@
 /** `user list|add|remove`: manages SCRAM credentials. */
-import { apiKeysOf } from "../../client/api_keys.ts";
 import { readNodeReport } from "../../client/admin/node_report.ts";
 import {
   describeUsers,
@@ -8,6 +7,7 @@ import {
   type UserChange,
   userNotFound,
 } from "../../client/admin/scram_passwords.ts";
+import { apiKeysOf } from "../../client/api_keys.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import { awaitWithTimeout, sleep } from "../../lib/async/clock.ts";
@@ -68,11 +68,10 @@ async function requireKeysRevoked(cluster: ClusterClient, user: string): Promise
     }
     if (remaining.length === 0) return;
     if (lookups === KEY_LOOKUPS_MAX) {
+      const keys = remaining.join(", ");
       throw new InputError(
         `removed user ${user}, but the controller has not revoked their API keys and delegation ` +
-          `tokens; run \`takhin api-key revoke\` for ${
-            remaining.join(", ")
-          }, and expire the tokens`,
+          `tokens; run \`takhin api-key revoke\` for ${keys}, and expire the tokens`,
       );
     }
     await sleep(cluster.clock, KEY_LOOKUP_BACKOFF_MS);
