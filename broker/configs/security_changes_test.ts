@@ -148,7 +148,6 @@ Deno.test("a dynamic JWKS URL disables unsigned tokens, even if it lacks its iss
     "sasl.enabled.mechanisms": "OAUTHBEARER",
     [`${prefix}.sasl.jaas.config`]:
       'OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";',
-    "sasl.oauthbearer.allow.unverified.audience": "true",
     "sasl.oauthbearer.allow.unverified.issuer": "true",
   });
   const authenticate = async () => {

@@ -128,8 +128,8 @@ export const SECURITY_OAUTH_CONFIGS = {
     ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.expected.audience": list("", {
-    doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. Required with ' +
-      "a JWKS, unless sasl.oauthbearer.allow.unverified.audience is true.",
+    doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. If empty, tokens ' +
+      "that have an audience are rejected.",
   }),
   "sasl.oauthbearer.expected.issuer": string(null, {
     doc: 'Required value of a token\'s "iss" claim. Required with a JWKS, unless ' +

@@ -33,6 +33,7 @@ const HANDLER = "sasl.server.callback.handler.class";
 const JWKS_URL = "sasl.oauthbearer.jwks.endpoint.url";
 const AUDIENCE = "sasl.oauthbearer.expected.audience";
 const ISSUER = "sasl.oauthbearer.expected.issuer";
+const ANY_ISSUER = "sasl.oauthbearer.allow.unverified.issuer";
 
 const UNKNOWN_KEY_PAUSE_MS = 1_000;
 
@@ -105,17 +106,6 @@ function signedValidator(
   };
 }
 
-/** As in Kafka, a claim goes unchecked only on request. Throws `ConfigError`. */
-function requireUnverifiedAllowed(config: ListenerConfig, claim: "audience" | "issuer"): void {
-  const allowKey = `sasl.oauthbearer.allow.unverified.${claim}` as const;
-  if (config.boolean(allowKey)) return;
-  config.reject(
-    `sasl.oauthbearer.expected.${claim}`,
-    `must be set with ${JWKS_URL}; set it to the ${claim} of your provider's tokens, or set ` +
-      `${allowKey}=true to accept any ${claim}`,
-  );
-}
-
 /** The equivalent of Kafka's `BrokerJwtValidator`. */
 function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): TokenValidator {
   const { config } = options;
@@ -137,11 +127,23 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
     keyUse: "sig-or-absent",
     headers: () => ({ accept: "application/json, application/jwk-set+json" }),
   };
-  if (config.text(ISSUER) === null) requireUnverifiedAllowed(config, "issuer");
+  if (config.text(ISSUER) === null && !config.boolean(ANY_ISSUER)) {
+    config.reject(
+      ISSUER,
+      `must be set with ${JWKS_URL}; set it to the issuer of your provider's tokens, or set ` +
+        `${ANY_ISSUER}=true to accept any issuer`,
+    );
+  }
   const warnings: string[] = [];
-  if (config.list(AUDIENCE).length === 0) {
-    requireUnverifiedAllowed(config, "audience");
+  const hasAudience = config.list(AUDIENCE).length > 0;
+  const allowsAnyAudience = config.boolean("sasl.oauthbearer.allow.unverified.audience");
+  if (!hasAudience && allowsAnyAudience) {
     warnings.push(`OAUTHBEARER accepts tokens for any audience; set ${AUDIENCE}`);
+  } else if (!hasAudience) {
+    warnings.push(
+      "OAUTHBEARER rejects every token that has an audience, and accepts tokens without one; " +
+        `set ${AUDIENCE}`,
+    );
   }
   if (config.text(HANDLER) === UNSECURED_VALIDATOR) {
     warnings.push(
@@ -152,6 +154,10 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
   const subjectClaim = config.text("sasl.oauthbearer.sub.claim.name") ?? "sub";
   const userOf = (claims: Claims) => {
     requireExpected(claims);
+    // RFC 7519, 4.1.3: a recipient that is not named in "aud" must reject the token.
+    if (!hasAudience && !allowsAnyAudience && (claims.aud ?? null) !== null) {
+      throw new TokenError(`the token has an audience, but ${AUDIENCE} is not set`);
+    }
     if (typeof claims.iat !== "number" || claims.iat < 0) {
       throw new TokenError('the token has no valid "iat" claim');
     }

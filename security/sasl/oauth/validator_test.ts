@@ -73,22 +73,35 @@ async function assertUsers(check: CheckToken, cases: [Claims, string | null][]):
   }
 }
 
-Deno.test("JWT validator: an issuer and an audience are required, unless allow.unverified waives them", async () => {
+Deno.test("JWT validator: allow.unverified.audience applies only without an expected audience", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const { validator } = setUp();
+  const base = {
+    ...EXPECTED_CLAIMS,
+    "sasl.oauthbearer.jwks.endpoint.url": provider.url,
+    "sasl.oauthbearer.expected.audience": "",
+  };
+  const allowing = { ...base, "sasl.oauthbearer.allow.unverified.audience": "true" };
+  const expecting = { ...allowing, "sasl.oauthbearer.expected.audience": "other" };
+  await assertUsers(validator(base, {}), [[{}, null], [{ aud: undefined }, "alice"]]);
+  await assertUsers(validator(allowing, {}), [[{}, "alice"]]);
+  await assertUsers(validator(expecting, {}), [[{}, null]]);
+});
+
+Deno.test("JWT validator: an issuer is required, unless allow.unverified.issuer waives it", async () => {
+  await using provider = new IdentityProvider(jwksOf(KEY));
+  const { validator } = setUp();
+  const issuer = "sasl.oauthbearer.expected.issuer";
+  const base = {
+    ...EXPECTED_CLAIMS,
+    "sasl.oauthbearer.jwks.endpoint.url": provider.url,
+    [issuer]: "",
+  };
+  assertThrows(() => validator(base, {}), ConfigError, issuer);
   for (const prefix of ["", "listener.name.external."]) {
-    for (const [name, claim] of [["audience", "aud"], ["issuer", "iss"]]) {
-      const expected = `sasl.oauthbearer.expected.${name}`;
-      const base = {
-        ...EXPECTED_CLAIMS,
-        "sasl.oauthbearer.jwks.endpoint.url": provider.url,
-        [expected]: "",
-      };
-      assertThrows(() => validator(base, {}), ConfigError, expected);
-      const allowing = { ...base, [`${prefix}sasl.oauthbearer.allow.unverified.${name}`]: "true" };
-      await assertUsers(validator(allowing, {}), [[{ [claim]: "any" }, "alice"]]);
-      await assertUsers(validator({ ...allowing, [expected]: "other" }, {}), [[{}, null]]);
-    }
+    const allowing = { ...base, [`${prefix}sasl.oauthbearer.allow.unverified.issuer`]: "true" };
+    await assertUsers(validator(allowing, {}), [[{ iss: "any" }, "alice"]]);
+    await assertUsers(validator({ ...allowing, [issuer]: "other" }, {}), [[{}, null]]);
   }
 });
 

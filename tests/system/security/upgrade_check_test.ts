@@ -88,16 +88,11 @@ Deno.test("upgrade: config check fails with the key that stops a node which 0.4.
       { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" },
     ],
     [{ ...oauth, [AUDIENCE]: "kafka" }, ISSUER, { [ISSUER]: "issuer" }],
-    [{ ...oauth, [ISSUER]: "issuer" }, AUDIENCE, { [`${PREFIX}oauthbearer.${AUDIENCE}`]: "kafka" }],
+    [oauth, ISSUER, { [`${PREFIX}oauthbearer.${ISSUER}`]: "issuer" }],
     [
       { ...oauth, [AUDIENCE]: "kafka" },
       ISSUER,
       { "sasl.oauthbearer.allow.unverified.issuer": "true" },
-    ],
-    [
-      { ...oauth, [ISSUER]: "issuer" },
-      AUDIENCE,
-      { "sasl.oauthbearer.allow.unverified.audience": "true" },
     ],
   ];
   for (const [configs, key, fix] of cases) {
@@ -118,7 +113,6 @@ Deno.test("upgrade: config check names the key that a stored JWKS lacks", async 
   const configs = {
     ...OAUTH_LISTENER,
     [`${PREFIX}oauthbearer.sasl.server.callback.handler.class`]: UNSECURED_VALIDATOR,
-    "sasl.oauthbearer.allow.unverified.audience": "true",
   };
   // The node stores the JWKS without an issuer, as 0.4.0 did by default.
   const lenient = { ...configs, "sasl.oauthbearer.allow.unverified.issuer": "true" };
