@@ -161,7 +161,7 @@ async function assertClusterIsIntact(release: string): Promise<void> {
   assertEquals((await get(node, configPath, wrongKey)).status, 401);
 }
 
-for (const release of ["1db13c1", "260a153", "a9bd99b", "bfe3d68", "70da33e"]) {
+for (const release of ["1db13c1", "260a153", "a9bd99b", "bfe3d68", "70da33e", "e2230da"]) {
   Deno.test(`release ${release}: its three-node cluster starts with all its data`, async () => {
     await assertClusterIsIntact(release);
   });

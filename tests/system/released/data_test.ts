@@ -11,6 +11,7 @@ const RECORD_COUNTS = {
   "a9bd99b": 8227,
   "bfe3d68": 8176,
   "70da33e": 8189,
+  "e2230da": 8196,
 };
 
 for (const [release, recordCount] of Object.entries(RECORD_COUNTS)) {

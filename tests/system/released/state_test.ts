@@ -98,7 +98,7 @@ async function assertProfileWorks({ directory, node }: Upgraded): Promise<void> 
   assertEquals(await runWithProfiles(directory, "consume jobs --profile saved"), "1\n2\n3\n4\n5\n");
 }
 
-for (const release of ["260a153", "a9bd99b", "bfe3d68", "70da33e"]) {
+for (const release of ["260a153", "a9bd99b", "bfe3d68", "70da33e", "e2230da"]) {
   Deno.test(`release ${release}: applications resume from its state`, async (test) => {
     await using directory = await TemporaryDirectory.create();
     await unpackFiles(`${release}/state.json.gz`, directory);

@@ -7,7 +7,7 @@ import { type PendingJobs, withQueue, workUntil, YEAR_MS } from "./scenario.ts";
 /** The nearest jobs are due after 102 and 205 minutes, and the later ones must change their level by now. */
 const FIRST_START_MS = 150 * 60_000;
 
-for (const release of ["bfe3d68", "70da33e"]) {
+for (const release of ["bfe3d68", "70da33e", "e2230da"]) {
   Deno.test(`release ${release}: each of its delayed jobs runs once, and not early`, async () => {
     await using directory = await TemporaryDirectory.create();
     await unpackFiles(`${release}/delayed_jobs.json.gz`, directory);

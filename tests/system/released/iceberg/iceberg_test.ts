@@ -33,7 +33,7 @@ async function assertNotesAreReadable(client: ClusterClient): Promise<void> {
   assertEquals(ends, [ROWS.group / 2, ROWS.group / 2]);
 }
 
-for (const release of ["bfe3d68", "70da33e"]) {
+for (const release of ["bfe3d68", "70da33e", "e2230da"]) {
   Deno.test(`release ${release}: its Iceberg sink resumes without a lost or duplicated row`, async () => {
     await using directory = await TemporaryDirectory.create();
     await unpackFiles(`${release}/iceberg.json.gz`, directory);
@@ -66,7 +66,7 @@ function unreachableFiles({ tables, files }: MemoryLake): string[] {
   return [...files.keys()].filter((location) => !reachable.has(location));
 }
 
-for (const release of ["70da33e"]) {
+for (const release of ["70da33e", "e2230da"]) {
   Deno.test(`release ${release}: the files of its expired Iceberg snapshots are deleted, and no row is lost`, async () => {
     await using directory = await TemporaryDirectory.create();
     await unpackFiles(`${release}/iceberg_maintenance.json.gz`, directory);

@@ -8,7 +8,7 @@ import { TemporaryDirectory } from "../../../support/temporary_directory.ts";
 import { unpackFiles } from "../recorded_files.ts";
 import { redirectSourceAddress, Site, SOURCE_ADDRESS } from "./sites.ts";
 
-const RELEASES = ["a9bd99b", "bfe3d68", "70da33e"];
+const RELEASES = ["a9bd99b", "bfe3d68", "70da33e", "e2230da"];
 
 const RUNNING_STATES = {
   audit: "promoted",
