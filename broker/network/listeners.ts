@@ -23,6 +23,11 @@ export const hasTls = (protocol: number) =>
 export const hasSasl = (protocol: number) =>
   protocol === SECURITY_PROTOCOLS.SASL_PLAINTEXT || protocol === SECURITY_PROTOCOLS.SASL_SSL;
 
+/** Whether a listener with this protocol and `ssl.client.auth` admits no anonymous client. */
+export function requiresLogin(protocol: number, clientAuth: string | null | undefined): boolean {
+  return hasSasl(protocol) || (hasTls(protocol) && clientAuth?.toLowerCase() === "required");
+}
+
 /** The configuration of one listener. */
 export interface ListenerSpec {
   readonly name: string;

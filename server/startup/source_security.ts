@@ -2,7 +2,7 @@
  * A read-only cluster imports the records of its source, but not its ACLs and users. So it reads a
  * secured source only if it is secured too. This module is loaded only with an object store.
  */
-import { hasSasl, hasTls, listenerSpecs } from "../../broker/network/listeners.ts";
+import { listenerSpecs, requiresLogin } from "../../broker/network/listeners.ts";
 import type { Settings } from "../../cluster/backup/restored_settings.ts";
 import {
   type Checkpoint,
@@ -10,6 +10,7 @@ import {
   readLatestCheckpoint,
 } from "../../cluster/remote_restore/checkpoint.ts";
 import { taskIntervalMs } from "../../cluster/tiering/context.ts";
+import { AUTHORIZER, AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
@@ -21,8 +22,6 @@ import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { CHECKPOINTS_PREFIX } from "../../storage/remote/layout.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import type { Environment } from "../environment.ts";
-
-const AUTHORIZER_KEY = "authorizer.class.name";
 
 /** How long a store that does not respond may delay the startup. */
 const STARTUP_WAIT_MS_MAX = 10_000;
@@ -36,8 +35,7 @@ function authenticatesAll(listeners: readonly Listener[], settings: Settings): b
   return listeners.length > 0 && listeners.every(({ name, securityProtocol }) => {
     const clientAuth = settings[`listener.name.${name.toLowerCase()}.ssl.client.auth`] ??
       settings["ssl.client.auth"];
-    return hasSasl(securityProtocol) ||
-      (hasTls(securityProtocol) && clientAuth?.toLowerCase() === "required");
+    return requiresLogin(securityProtocol, clientAuth);
   });
 }
 
@@ -45,8 +43,7 @@ function authenticatesAll(listeners: readonly Listener[], settings: Settings): b
 function exposureOf(checkpoint: Checkpoint | null, config: BrokerConfig): string | null {
   if (checkpoint === null) return null;
   const { image, origin: { settings } = { settings: {} as Settings } } = checkpoint;
-  const remedy = "set this key to org.apache.kafka.metadata.authorizer.StandardAuthorizer on " +
-    "every node, and create ACLs in this cluster";
+  const remedy = `set this key to ${AUTHORIZER} on every node, and create ACLs in this cluster`;
   if (image.acls.size > 0 || settings[AUTHORIZER_KEY]) {
     return `${AUTHORIZER_KEY}: the source cluster restricts access with ACLs, which a read-only ` +
       `cluster does not import, so every client could read its topics; ${remedy}`;

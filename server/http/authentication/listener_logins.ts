@@ -1,5 +1,5 @@
 /** Finds the callers that cannot use the Kafka listeners without a login, and so not HTTP either. */
-import { hasSasl, hasTls, type ListenerSpec } from "../../../broker/network/listeners.ts";
+import { type ListenerSpec, requiresLogin } from "../../../broker/network/listeners.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { isLoopback } from "../request_origin.ts";
@@ -16,14 +16,12 @@ export function listenerLogins(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
 ): ListenerLogins {
-  const requiresLogin = ({ name, securityProtocol }: ListenerSpec): boolean =>
-    hasSasl(securityProtocol) ||
-    (hasTls(securityProtocol) &&
-      ListenerConfig.of(config, name).text("ssl.client.auth")?.toLowerCase() === "required");
+  const isSecured = ({ name, securityProtocol }: ListenerSpec): boolean =>
+    requiresLogin(securityProtocol, ListenerConfig.of(config, name).text("ssl.client.auth"));
   // A controller listener serves no records, so it decides only on a dedicated controller.
   const brokerListeners = specs.filter(({ role }) => role === "broker");
   const listeners = brokerListeners.length > 0 ? brokerListeners : specs;
   const exposed = listeners.filter(({ host }) => !isLoopback(host));
-  const local = listeners.every(requiresLogin);
-  return { local, remote: exposed.length > 0 ? exposed.every(requiresLogin) : local };
+  const local = listeners.every(isSecured);
+  return { local, remote: exposed.length > 0 ? exposed.every(isSecured) : local };
 }
