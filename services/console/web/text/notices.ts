@@ -25,6 +25,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   ...CHINESE_ISSUES,
   ...CHINESE_PLANS,
   ...CHINESE_SHARE_PROBLEMS,
+  apiKeysRevoked: ({ keys }) => ({ message: `删除该用户还会吊销其 API 密钥：${keys}。` }),
   recovering: () => ({
     message: "Broker 上次未正常关闭，正在恢复日志。",
     remedy: "请等待恢复完成。",

@@ -1,0 +1,1 @@
+import{b as n}from"./chunk-YYJQZTRW.js";import{g as e,h as r}from"./chunk-W7S6LJC5.js";var c=["AVRO","JSON","PROTOBUF"],t=`${e}subjects`;async function m(){await Promise.all([t,"subjects","schemas/"].map(n))}function y(s,...o){return`${t}/${r(s,...o)}`}export{c as a,t as b,m as c,y as d};

@@ -1,1 +1,0 @@
-import{b as n}from"./chunk-IZOBZOQG.js";import{g as e,h as r}from"./chunk-XURJQXXA.js";var c=["AVRO","JSON","PROTOBUF"],t=`${e}subjects`;async function m(){await Promise.all([t,"subjects","schemas/"].map(n))}function y(s,...o){return`${t}/${r(s,...o)}`}export{c as a,t as b,m as c,y as d};
