@@ -1,5 +1,5 @@
 /**
- * Keeps retention from deleting the records that a restore has just brought back (ADR 91). A backup
+ * Keeps retention from deleting the records that a restore has just brought back (ADR 89). A backup
  * ages while its source keeps running, so the limits of its topics no longer fit its records.
  */
 import type { ConfigValues } from "../../config/broker_config.ts";

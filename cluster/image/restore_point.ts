@@ -1,7 +1,7 @@
 /**
  * The cluster's last restore: its time, and where each log ended. Later offsets are assigned a second
  * time, which matters to connectors, because their external systems were not restored with the cluster.
- * It is stored in the hidden configs that also hold the incarnation (ADR 91).
+ * It is stored in the hidden configs that also hold the incarnation (ADR 89).
  */
 import { parsePlainJson } from "../../lib/text/plain_json.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";

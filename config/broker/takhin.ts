@@ -61,7 +61,8 @@ export const TAKHIN_CONFIGS = {
   }),
   "takhin.identity.file": string("", {
     doc: "File on the system disk in which the node records the ID of its data directory. While " +
-      "it exists, the node does not start without that directory. The systemd unit provides one.",
+      "it exists, the node does not start without that directory. The systemd unit provides one. " +
+      "Without one, the node requires only that its data disk is mounted.",
     isPath: true,
     internal: true,
   }),

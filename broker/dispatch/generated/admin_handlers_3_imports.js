@@ -13,7 +13,7 @@ import "../../handlers/66_list_transactions.ts";
 import "../../handlers/74_list_config_resources.ts";
 import "../../handlers/81_remove_raft_voter.ts";
 import "../../handlers/shared/acl_elements.ts";
-import "../../share/dead_letters/destination.ts";
+import "../../share/leader/in_flight_report.ts";
 import "../../../cluster/controller/acls.ts";
 import "../../../cluster/controller/client_quotas.ts";
 import "../../../cluster/controller/scram_credentials.ts";

@@ -18,6 +18,7 @@ import "../../handlers/61_describe_producers.ts";
 import "../../handlers/64_unregister_broker.ts";
 import "../../handlers/80_add_raft_voter.ts";
 import "../../handlers/94_unregister_controller.ts";
+import "../../share/dead_letters/destination.ts";
 import "../../share/dead_letters/owner.ts";
 import "../../../cluster/controller/delete_topics.ts";
 import "../../../cluster/controller/feature_updates.ts";

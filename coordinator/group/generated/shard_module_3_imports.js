@@ -8,7 +8,7 @@ import "../consumer/assignors/ownership.ts";
 import "../consumer/assignors/uniform.ts";
 import "../consumer/assignors/uniform_heterogeneous.ts";
 import "../consumer/member.ts";
-import "../consumer/offset_checks.ts";
+import "../consumer/pattern_resolution.ts";
 import "../consumer/reconciliation.ts";
 import "../embedded_protocol.ts";
 import "../modern/metadata_hash.ts";
