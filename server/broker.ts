@@ -65,6 +65,7 @@ import type { NodeSecurity } from "./node_security.ts";
 import { createLogManager } from "./node_storage.ts";
 import { type MonitoredComponents, Monitoring } from "./monitoring/monitoring.ts";
 import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
+import { syncRecoveredTails } from "../cluster/replicas/recovered_tails.ts";
 import { type NodeServices, nodeServices } from "./node_services.ts";
 import { ServiceRunner } from "./service_process/service_runner.ts";
 import { NodeServiceHost } from "./service_host.ts";
@@ -462,6 +463,7 @@ export class Broker {
       if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.heartbeatNow();
     });
     await this.logs.start();
+    await syncRecoveredTails(this.replicas.openPartitions, this.logs, this.environment.clock);
     this.encryption.start(() => loader.image, this.peers.brokers);
     await this.replicas.directoriesReported();
     if (this.tiering !== null && "checkStore" in this.tiering) await this.tiering.checkStore();

@@ -266,6 +266,11 @@ export class LogManager {
     log.integrity?.saveEarly();
   }
 
+  /** See `LogSyncer.syncAndWait`. */
+  syncAndWait(log: PartitionLog): Promise<void> {
+    return this.syncer.syncAndWait(log);
+  }
+
   /** See `LogSyncer.syncInBackground`. */
   syncInBackground(log: PartitionLog): void {
     this.syncer.syncInBackground(log);

@@ -24,6 +24,8 @@ export class LogSyncer implements SyncOwner {
   /** The logs that need an fsync for which no client waits. */
   private readonly background = new Set<PartitionLog>();
   private backgroundSyncs = 0;
+  /** The callers of `syncAndWait`. */
+  private readonly waiters = new Map<PartitionLog, () => void>();
 
   constructor(private readonly options: LogSyncerOptions) {}
 
@@ -36,16 +38,28 @@ export class LogSyncer implements SyncOwner {
     else shared.add(log);
   }
 
+  /** Like `sync`, for one caller per log. Resolves once the fsync has succeeded or failed. */
+  syncAndWait(log: PartitionLog): Promise<void> {
+    this.sync(log);
+    return new Promise((resolve) => this.waiters.set(log, resolve));
+  }
+
   syncAlone(log: PartitionLog): Promise<void> {
     return log.sync().then((endOffset) => this.onSynced(log, endOffset), (error) => {
-      this.syncing.delete(log);
+      this.finish(log);
       this.report(log, error);
     });
   }
 
   onSynced(log: PartitionLog, endOffset: number): void {
-    this.syncing.delete(log);
+    this.finish(log);
     this.options.onSynced(log, endOffset);
+  }
+
+  private finish(log: PartitionLog): void {
+    this.syncing.delete(log);
+    this.waiters.get(log)?.();
+    this.waiters.delete(log);
   }
 
   /** Fsyncs the log without delaying other logs, even if it is one of thousands. */

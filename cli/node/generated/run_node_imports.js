@@ -242,6 +242,7 @@ import "../../../cluster/replicas/partition_reading.ts";
 import "../../../cluster/replicas/partition_tier.ts";
 import "../../../cluster/replicas/partition_watchers.ts";
 import "../../../cluster/replicas/pending_log_deletions.ts";
+import "../../../cluster/replicas/recovered_tails.ts";
 import "../../../cluster/replicas/replica_manager.ts";
 import "../../../cluster/replicas/replica_opener.ts";
 import "../../../cluster/replicas/startup_logs.ts";

@@ -12,6 +12,8 @@ import { NODE_IDS } from "../core/machine.ts";
 /** Long enough for replication, and too short for a demotion or a quorum election. */
 const PENDING_MS = 200;
 
+const SLOW_FSYNC_MS = 50;
+
 /** Longer than `broker.session.timeout.ms`, and shorter than `offsets.commit.timeout.ms`. */
 const LONG_STALL_MS = 4800;
 
@@ -142,6 +144,22 @@ Deno.test("the retry of a write that only the page cache kept is acknowledged af
     await cluster.until("node 1 leads", () => cluster.leaderOf("t") === 1);
     const { errorCode, baseOffset } = await send();
     assertEquals([errorName(errorCode), baseOffset, fsyncedOn(cluster, [1])], ["NONE", 0, [1]]);
+  }));
+
+Deno.test("a node that has crashed serves its acknowledged records as soon as it leads", () =>
+  ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+    await cluster.createTopic("t", [1]);
+    {
+      using client = await cluster.connect(1);
+      await produceBatch(client, "t", batchOf(["a"]));
+    }
+    const node = cluster.node(1);
+    node.crash("killed");
+    node.disk.syncDelay = () => cluster.sim.sleep(SLOW_FSYNC_MS);
+    await cluster.start(1);
+    while ((await cluster.partition(1, "t"))?.leaderId !== 1) await cluster.sim.sleep(1);
+    using client = await cluster.connect(1);
+    assertEquals(await readValues(client, "t"), ["a"]);
   }));
 
 Deno.test("a stalled fsync of an offset commit delays neither broker nor group heartbeats", () =>
