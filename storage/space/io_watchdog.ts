@@ -3,6 +3,7 @@
  * I/O has blocked the event loop. It times single system calls,
  * not queues, so a disk that is slow but completes its calls is not stalled.
  */
+import { ChurnSet } from "../../lib/collections/churn_map.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 
 /** A call is reported once it has taken this share of the timeout. */
@@ -40,7 +41,7 @@ interface PendingCall {
 
 export class IoWatchdog {
   /** Oldest first. */
-  private readonly pending = new Set<PendingCall>();
+  private readonly pending = new ChurnSet<PendingCall>();
   /** The sum of the check intervals. Unlike a clock, it does not count a pause of the process. */
   private nowMs = 0;
   private lastStalledMs = -Infinity;
@@ -65,7 +66,7 @@ export class IoWatchdog {
   }
 
   private get oldest(): PendingCall | undefined {
-    return this.pending.values().next().value;
+    return this.pending.findKey();
   }
 
   /** How long the oldest pending call has taken. */

@@ -5,6 +5,7 @@
  * Only whole pages count. The last, partial page of a file is never written back, because the next
  * append could have to wait for that.
  */
+import { ChurnMap } from "../../lib/collections/churn_map.ts";
 
 const PAGE_BYTES = 4096;
 
@@ -40,8 +41,8 @@ export function writeEnd(range: DirtyRange<unknown>, bytesMax: number): number {
   return Math.max(end, range.start + PAGE_BYTES);
 }
 
-export class DirtyRanges<File> {
-  private readonly ranges = new Map<File, DirtyRange<File>>();
+export class DirtyRanges<File extends object> {
+  private readonly ranges = new ChurnMap<File, DirtyRange<File>>();
   /** The total length of the ranges. */
   bytes = 0;
   /** Like `bytes`, without the first `SMALL_RANGE_BYTES_MAX` of each range. */
@@ -78,7 +79,7 @@ export class DirtyRanges<File> {
 
   /** Returns the ranges of more than `bytes`, longest first. */
   longerThan(bytes: number): DirtyRange<File>[] {
-    return this.ranges.values().filter((range) => lengthOf(range) > bytes).toArray()
+    return this.ranges.values().filter((range) => lengthOf(range) > bytes)
       .sort((a, b) => lengthOf(b) - lengthOf(a));
   }
 
