@@ -4,6 +4,8 @@ import {
   findInternalTopic,
   type InternalTopic,
   isSafePolicy,
+  LIFT_PROTECTION,
+  PROTECT_INTERNAL_TOPICS,
   protectionReason,
   SHARE_GROUP_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
@@ -74,6 +76,17 @@ export function checkInternalPartitions(
     `The internal topic ${name} must have exactly ${
       pluralize(partitions, "partition")
     }, not ${count}.`,
+  );
+}
+
+/** Throws POLICY_VIOLATION if the topic's state would no longer be found with more partitions. */
+export function requireGrowable(name: string, { config }: ControllerContext): void {
+  const internal = findInternalTopic(name, config);
+  if (!internal?.isCoordinatorTopic || !config.boolean(PROTECT_INTERNAL_TOPICS)) return;
+  throw new KafkaError(
+    "POLICY_VIOLATION",
+    `${name} is an internal topic, whose records are found by its partition count. If that ` +
+      `changes, ${internal.ifDeleted}. ${LIFT_PROTECTION}`,
   );
 }
 

@@ -28,7 +28,11 @@ import {
 } from "./operation.ts";
 import { defaultDirectory } from "../directory_ids.ts";
 import { checkMirrorPartitions, requireNotImported } from "./imported_topics.ts";
-import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
+import {
+  checkInternalPartitions,
+  requireGrowable,
+  withInternalDefaults,
+} from "./internal_topics.ts";
 import { hasUncordonedDirectory, placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
 import { ENCRYPTION, isEncryptedByDefault } from "./topic_encryption.ts";
@@ -381,6 +385,7 @@ function* addPartitions(
     );
   }
   checkInternalPartitions(topic.name, topic.count, context);
+  requireGrowable(topic.name, context);
   const additional = topic.count - currentCount;
   const factor = existing.partitions[0].replicas.length;
   if (topic.assignments !== null && topic.assignments.length !== additional) {

@@ -277,8 +277,8 @@ export const TAKHIN_CONFIGS = {
     internal: true,
   }),
   "takhin.internal.topics.protect": boolean(true, {
-    doc: "Whether requests to delete an internal topic or its records are rejected, even for " +
-      "super users.",
+    doc: "Whether requests to delete an internal topic or its records, or to add partitions to a " +
+      "coordinator's topic, are rejected, even for super users.",
     update: "cluster-wide",
     internal: true,
   }),

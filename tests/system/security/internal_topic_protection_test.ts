@@ -1,6 +1,6 @@
 import { brokerResource, topicResource, writeConfigs } from "../../../client/admin/configs.ts";
 import { createTopics } from "../../../client/admin/create_topic.ts";
-import { deleteRecords, deleteTopics } from "../../../client/admin/topics.ts";
+import { createPartitions, deleteRecords, deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { internalTopicNames, SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
@@ -12,7 +12,7 @@ import { TestBroker } from "../../support/test_broker.ts";
 
 const KEY = "takhin.internal.topics.protect";
 
-Deno.test("internal topics cannot be deleted or emptied until the protection is lifted", async () => {
+Deno.test("internal topics cannot be deleted, emptied or repartitioned until the protection is lifted", async () => {
   const configs = {
     "takhin.audit.topic": "audit",
     "offsets.topic.num.partitions": "1",
@@ -39,6 +39,9 @@ Deno.test("internal topics cannot be deleted or emptied until the protection is 
       () => deleteRecords(cluster, name, [{ partition: 0, offset: 0 }]),
       KafkaError,
     );
+  }
+  for (const name of ["__consumer_offsets", "__transaction_state", SHARE_GROUP_STATE_TOPIC]) {
+    await assertRejects(() => createPartitions(cluster, name, 2), KafkaError, KEY);
   }
   for (const key of ["retention.ms", "retention.bytes"]) {
     const limit = () => writeConfigs(cluster, topicResource(SHARE_GROUP_STATE_TOPIC), [[key, "1"]]);
