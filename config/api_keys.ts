@@ -60,6 +60,19 @@ export function parseApiKeyValue(text: string): ApiKeyValue {
   return value;
 }
 
+/**
+ * Returns the principal that a key acts as, unless that is its own. A Kafka controller stores any
+ * value, and an invalid one authenticates no client.
+ */
+export function storedKeyPrincipal(text: string): string | undefined {
+  try {
+    return parseApiKeyValue(text).principal;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
 function apiKeyProblem(text: string): string | null {
   try {
     parseApiKeyValue(text);

@@ -57,6 +57,9 @@ export function unknownPrincipalReason(text: string): string | null {
   if (type === "ApiKey" && !isApiKeyName(name)) {
     return `no API key has the name ${quoted(name)}; names have ${API_KEY_NAME_RULE}`;
   }
+  if (name !== WILDCARD && name.endsWith(WILDCARD)) {
+    return `the * in ${quoted(text)} matches only itself; name each user, or write User:*`;
+  }
   // A certificate's subject can end with an escaped space (RFC 2253).
   if (!/^\s|(?<!\\)\s$/.test(name)) return null;
   return `the name in ${quoted(text)} starts or ends with whitespace; remove it`;

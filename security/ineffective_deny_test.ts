@@ -22,6 +22,7 @@ Deno.test("ineffectiveDenyProblem() names the part of a DENY that matches nothin
     [deny({ name: "orders*" }), /no topic can match/],
     [deny({ name: "a,b" }), /no topic can match/],
     [deny({ name: "*", pattern: "PREFIXED" }), /no topic can match/],
+    [deny({}, "User:bob*"), /name each user/],
     [deny(CLUSTER), /READ does not apply to the resource type Cluster/],
     [deny({ type: "GROUP", operation: "WRITE" }), /WRITE does not apply/],
   ];

@@ -1,4 +1,5 @@
 /** Controller operations for CreateAcls (30) and DeleteAcls (31). */
+import { apiKeyConfig, storedKeyPrincipal } from "../../config/api_keys.ts";
 import { brokerSuperUsers } from "../../config/super_users.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -23,6 +24,8 @@ import {
 import { matchesAcl } from "../../security/acl_filter.ts";
 import { aclHostProblem } from "../../security/acl_host.ts";
 import { ineffectiveDenyProblem } from "../../security/ineffective_deny.ts";
+import { parsePrincipal } from "../../security/principal.ts";
+import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 import { AclOwners } from "../image/mirror_acl_owners.ts";
 import {
   type ApiError,
@@ -80,6 +83,17 @@ function validateAcl(creation: Creation): string | null {
 /** Kafka returns an empty message, not null, on success. */
 const CREATED: ApiError = { errorCode: 0, errorMessage: "" };
 
+/** The ACLs of an API key's own name do not apply to a key that acts as another principal. */
+function borrowedPrincipalProblem(acl: Omit<Acl, "id">, image: MetadataImage): string | null {
+  const principal = parsePrincipal(acl.principal);
+  if (acl.permissionType !== PermissionType.DENY || principal?.type !== "ApiKey") return null;
+  const value = configsOf(image, ConfigResourceType.BROKER, "").get(apiKeyConfig(principal.name));
+  const actual = value === undefined ? undefined : storedKeyPrincipal(value);
+  if (actual === undefined || actual === acl.principal) return null;
+  return `The DENY has no effect, because that API key acts as ${actual}; deny that principal, ` +
+    "or revoke the key";
+}
+
 /**
  * Handles CreateAcls. Each ACL succeeds or fails independently. An existing ACL produces no record,
  * and succeeds even if it would now be rejected. A mirror's copy becomes a local ACL.
@@ -102,7 +116,8 @@ export function* createAcls(
     const copy = owners && image.acls.get(owners.copyId(acl));
     if (copy) copies.add(copy);
     if (!existing.has(content)) {
-      const rejection = aclHostProblem(acl.host) ?? ineffectiveDenyProblem(acl, superUsers);
+      const rejection = aclHostProblem(acl.host) ?? ineffectiveDenyProblem(acl, superUsers) ??
+        borrowedPrincipalProblem(acl, image);
       if (rejection !== null) return apiError("INVALID_REQUEST", rejection);
       existing.add(content);
       const { resourceType, resourceName, principal, host, operation, permissionType } = acl;

@@ -2,7 +2,7 @@
  * Controller operation for AlterUserScramCredentials (51, KIP-554). Deleting a user's last
  * credential removes the user, which revokes their API keys and delegation tokens (ADR 18).
  */
-import { apiKeyNameOf, parseApiKeyValue } from "../../config/api_keys.ts";
+import { apiKeyNameOf, storedKeyPrincipal } from "../../config/api_keys.ts";
 import { mapInSteps, type Steps } from "../../lib/async/steps.ts";
 import type {
   AlterUserScramCredentialsRequest,
@@ -76,16 +76,6 @@ function removedPrincipal({ type, data }: MetadataRecord, image: MetadataImage):
   return hasOther ? null : principalText(userNamed(data.name));
 }
 
-/** A Kafka controller stores any value. An invalid one authenticates no client. */
-function keyPrincipal(value: string): string | undefined {
-  try {
-    return parseApiKeyValue(value).principal;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-}
-
 /**
  * Returns the records that must be in one batch with these changes of SCRAM credentials. They
  * remove the API keys that act as a removed user, and the tokens that such a user owns or requested.
@@ -104,7 +94,7 @@ function* revocationRecords(
   const records: MetadataRecord[] = [];
   for (const [name, value] of configsOf(image, API_KEYS.resourceType, API_KEYS.resourceName)) {
     yield;
-    if (apiKeyNameOf(name) === null || !removed.has(keyPrincipal(value))) continue;
+    if (apiKeyNameOf(name) === null || !removed.has(storedKeyPrincipal(value))) continue;
     records.push(metadataRecord("ConfigRecord", 0, { ...API_KEYS, name, value: null }));
   }
   for (const { tokenId, owner, requester } of image.delegationTokens.values()) {

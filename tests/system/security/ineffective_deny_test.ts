@@ -58,6 +58,12 @@ Deno.test("a DENY that cannot match is rejected over Kafka, the CLI, the admin A
       ...{ principal, host, operation: "READ", permission: "DENY" },
     });
   }
+  const ofKey = { ...createAcl("", { permission: "DENY" }), principal: "ApiKey:k" };
+  await assertRejects(
+    () => createAcls(credentials.client, [ofKey]),
+    KafkaError,
+    "acts as User:admin",
+  );
   assertEquals(await describeAcls(credentials.client), []);
 });
 
