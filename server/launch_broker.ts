@@ -1,5 +1,6 @@
 /** Starts a node that loads its optional modules on first use. See also `start_broker.ts`. */
 import { warnOfCleartextCredentials } from "../broker/authentication/cleartext_listeners.ts";
+import { warnOfOpenController } from "../broker/authentication/open_controller.ts";
 import { saslModule } from "../broker/authentication/listener_mechanisms.ts";
 import { hasSasl } from "../broker/network/listeners.ts";
 import { requireKeyForNewTopics } from "../cluster/controller/topic_encryption.ts";
@@ -163,6 +164,7 @@ async function prepareNode(
   if (checked.config.text("takhin.grpc.address")) await http2Module.load();
   const exposed = checked.specs.filter(({ host }) => !isLoopback(host));
   warnOfCleartextCredentials(checked.config, exposed, environment.logger);
+  warnOfOpenController(checked.config, checked.specs, environment.logger);
   // The constructor reads and validates the encryption keys.
   const { cipher } = new NodeEncryption(checked.config, environment);
   requireKeyForNewTopics(checked.config, cipher.keysInUse.currentId);

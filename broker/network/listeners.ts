@@ -3,6 +3,7 @@
  * related configs (KIP-103, KIP-291).
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
@@ -261,6 +262,11 @@ function requireVoterAddress(config: BrokerConfig, specs: readonly ListenerSpec[
     `${key}: this node is listed with port ${localVoter.port}, but no controller listener uses that ` +
       "port; use the same port here and in listeners (or advertised.listeners)",
   );
+}
+
+export function listenerRequiresLogin(config: BrokerConfig, spec: ListenerSpec): boolean {
+  const clientAuth = ListenerConfig.of(config, spec.name).text("ssl.client.auth");
+  return requiresLogin(spec.securityProtocol, clientAuth);
 }
 
 /** The properties of another node's listener that are needed to connect to it. */

@@ -1,7 +1,6 @@
 /** Finds the callers that cannot use the Kafka listeners without a login, and so not HTTP either. */
-import { type ListenerSpec, requiresLogin } from "../../../broker/network/listeners.ts";
+import { listenerRequiresLogin, type ListenerSpec } from "../../../broker/network/listeners.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import { ListenerConfig } from "../../../config/listener_config.ts";
 import { isLoopback } from "../request_origin.ts";
 
 /** Whether every Kafka listener that a caller can reach requires SASL or a client certificate. */
@@ -16,8 +15,7 @@ export function listenerLogins(
   config: BrokerConfig,
   specs: readonly ListenerSpec[],
 ): ListenerLogins {
-  const isSecured = ({ name, securityProtocol }: ListenerSpec): boolean =>
-    requiresLogin(securityProtocol, ListenerConfig.of(config, name).text("ssl.client.auth"));
+  const isSecured = (spec: ListenerSpec): boolean => listenerRequiresLogin(config, spec);
   // A controller listener serves no records, so it decides only on a dedicated controller.
   const brokerListeners = specs.filter(({ role }) => role === "broker");
   const listeners = brokerListeners.length > 0 ? brokerListeners : specs;
