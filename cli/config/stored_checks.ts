@@ -3,7 +3,12 @@
  * without locking or changing it, so the node may be running.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import { listenerSpecs } from "../../broker/network/listeners.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  type MetadataImage,
+} from "../../cluster/image/metadata_image.ts";
 import { readStoredImage } from "../../cluster/metadata/stored_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
@@ -14,6 +19,7 @@ import { isSecurityKey } from "../../config/security_keys.ts";
 import { messageOf } from "../../lib/error_message.ts";
 import { errorCodeOf, joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { applyStoredConfigs } from "../../server/dynamic_configs.ts";
+import { listenerLogins } from "../../server/http/authentication/listener_logins.ts";
 import { nodeDirectory } from "../../server/local_cluster/node_configs.ts";
 import { checkStart } from "../../server/start_broker.ts";
 import { requireAuthorizerForAcls } from "../../server/startup/stored_acls.ts";
@@ -22,6 +28,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { locateError } from "./options.ts";
 import { configValues, type RawConfig } from "./sources.ts";
 
+const HTTP_AUTH_KEY = "takhin.http.auth";
 const METADATA_LOG = `${CLUSTER_METADATA_TOPIC}-0`;
 
 /** A running node may append to a file, or delete it, during a read. */
@@ -85,6 +92,19 @@ async function dynamicSecurityWarnings(
   }
 }
 
+/** Release 0.4.0 let local HTTP clients into such a node, so they may have no credentials yet. */
+function httpLoginWarnings({ image }: StoredNode, config: BrokerConfig): string[] {
+  const isByListeners = config.string(AUTHORIZER_KEY) === "" &&
+    config.text(HTTP_AUTH_KEY) === "remote" && listenerLogins(config, listenerSpecs(config)).local;
+  const stored = configsOf(image, ConfigResourceType.BROKER, "");
+  if (!isByListeners || stored.keys().some((key) => apiKeyNameOf(key) !== null)) return [];
+  return [
+    `${HTTP_AUTH_KEY}: local HTTP clients must log in, because the listeners require that, and ` +
+    'the cluster has no API key. If scripts, registry clients or Prometheus use HTTP, run "takhin ' +
+    'api-key create"',
+  ];
+}
+
 /** `rawConfig` must pass the other checks of startup. Returns warnings. Throws `ConfigError`. */
 export async function runStoredChecks(rawConfig: RawConfig): Promise<string[]> {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configValues(rawConfig))));
@@ -105,5 +125,5 @@ export async function runStoredChecks(rawConfig: RawConfig): Promise<string[]> {
   } catch (error) {
     throw locateError(error, rawConfig);
   }
-  return await dynamicSecurityWarnings(node, config);
+  return [...httpLoginWarnings(node, config), ...await dynamicSecurityWarnings(node, config)];
 }

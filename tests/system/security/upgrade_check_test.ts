@@ -123,3 +123,17 @@ Deno.test("upgrade: config check names the key that a stored JWKS lacks", async 
   assertStringIncludes(err, `would not apply its dynamic security configs: ${PREFIX}`);
   assertStringIncludes(err, `${ISSUER}: must be set`);
 });
+
+Deno.test("upgrade: config check warns until local HTTP clients can have an API key", async () => {
+  const configs = {
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+    "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+    "initial.users": "admin:admin-secret",
+  };
+  await using node = await TestBroker.start(configs);
+  const warnings = async () => (await check({ ...configs, "log.dirs": node.directory })).err;
+  assertStringIncludes(await warnings(), "takhin.http.auth: local HTTP clients must log in");
+  using credentials = new Credentials(node.broker);
+  await credentials.createKey("prometheus");
+  assertEquals(await warnings(), "");
+});
