@@ -4,6 +4,7 @@ import { contentsOf, snapshotWarnings } from "../../../cluster/backup/internal_t
 import { readSourceSettings } from "../../../cluster/backup/source_settings.ts";
 import { StoppedNode } from "../../../cluster/backup/stopped_node.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
+import { CONNECT_CONFIGS_TOPIC } from "../../../config/internal_topics.ts";
 import { remoteStoreOf } from "../../../config/remote_store.ts";
 import { type NodeSettings, nodeSettings } from "../../../config/node_settings.ts";
 import { ArgumentError, Arguments } from "../../../lib/text/args.ts";
@@ -212,6 +213,11 @@ async function takeSnapshot(
       async readSettings(topics) {
         const settings = await readSourceSettings(options, topics);
         warnings.push(...settingsWarnings(settings, config, selected === null));
+        if (topics.some(({ name }) => name === CONNECT_CONFIGS_TOPIC)) {
+          warnings.push(
+            "The snapshot has the connectors' passwords; keep it private, or use --without-secrets.",
+          );
+        }
         return settings;
       },
       onStep,

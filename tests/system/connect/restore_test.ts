@@ -95,7 +95,10 @@ Deno.test("beside its original, a restored sink writes nothing until it is resum
   await original.api.put("sink", { ...fileSink("out", "lines"), "any.key": "hunter22" });
   await waitForLines(root.join("files/out"), (lines) => lines.includes("a"));
   const create = ["snapshot", "create", "--all-topics", "--log-dirs", root.join("original")];
-  await takhin(...create, "--part", "--to", root.join("snapshot"), "-b", original.address);
+  assertStringIncludes(
+    await takhin(...create, "--part", "--to", root.join("snapshot"), "-b", original.address),
+    "has the connectors' passwords",
+  );
   const shared = root.join("shared");
   const output = await takhin(
     ...create,
