@@ -12,7 +12,7 @@ export interface StoredTopic {
 
 export const HELD_CONNECTORS_WARNING =
   "Connectors do not run until you run `takhin connector restart NAME` for each. If the original " +
-  "cluster still exists, point their configs at test systems instead.";
+  "cluster still exists, first point their configs at test systems.";
 
 const REASONS: Readonly<Record<Exclude<Backup["store"], "never">, string>> = {
   always: "The topic was empty, or had not been uploaded yet.",

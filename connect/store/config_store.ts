@@ -66,12 +66,11 @@ export class ConfigStore {
     return { latest: latest ?? this.offsets.get(connector)!, previous: previous ?? null };
   }
 
-  /** A change that starts no task, such as a pause, must not end the hold after a restore. */
-  private withStarts(next: StoredConnector): StoredConnector {
+  private withStarts(next: StoredConnector, holdOffset: number): StoredConnector {
     const current = this.state.get(next.name);
     if (current?.id !== next.id) return next;
     const { latest, previous } = this.startsOf(current);
-    const isStart = next.generation !== current.generation;
+    const isStart = next.generation !== current.generation && latest >= holdOffset;
     return { ...next, starts: isStart ? { latest: null, previous: latest } : { latest, previous } };
   }
 
@@ -92,10 +91,12 @@ export class ConfigStore {
    * Stores the connector that `compute` returns for the latest state, or deletes it for null. `compute`
    * runs again if another node writes first, and may throw to abort. Nothing is written if it returns the
    * current connector or undefined.
+   * @param holdOffset A connector whose latest start is before this offset stays held (ADR 89).
    */
   change<T extends StoredConnector | null | undefined>(
     name: string,
     compute: (all: Connectors) => T,
+    holdOffset = 0,
   ): Promise<T> {
     return this.changes.run(async () => {
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -104,7 +105,7 @@ export class ConfigStore {
         const next = compute(this.state);
         const isUnchanged = next === (this.state.get(name) ?? null) && !this.failures.has(name);
         if (next === undefined || isUnchanged) return next;
-        const stored = next && this.withStarts(next);
+        const stored = next && this.withStarts(next, holdOffset);
         const records = [connectorRecord(name, stored), changeRecord(crypto.randomUUID())];
         if (await this.topic.append(records, sequence)) return next;
       }

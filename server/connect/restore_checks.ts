@@ -45,8 +45,8 @@ export function checkRestoredConnector(
   if (starts.latest < holdOffsetOf(point, image)) {
     throw new FatalError(
       "This cluster was restored from a backup, and its original may still use the connector's " +
-        "external system. In a rehearsal, change the config to a test system. If the original " +
-        `cluster is gone, run ${restartCommand(connector)}.`,
+        "external system. Once the original is gone, or the config names a test system, run " +
+        `${restartCommand(connector)}.`,
     );
   }
   const endOffsets = endOffsetsOf(point, image);

@@ -89,6 +89,9 @@ export async function audited<T>(
   }
 }
 
+/** Only these end the hold after a restore. A changed config may still name the original's target. */
+const RELEASING_OPERATIONS: readonly string[] = ["resume", "restart", "restart task"];
+
 /** Like `ConfigStore.change`, with an audit event. */
 export async function changeConnector<T extends StoredConnector | null>(
   context: ConnectContext,
@@ -101,5 +104,7 @@ export async function changeConnector<T extends StoredConnector | null>(
     return compute(all.get(name), all);
   };
   if (context.isDryRun) return next(await context.state.connectors());
-  return await audited(context, event, () => changeUnlocked(context, name, next));
+  const isRelease = RELEASING_OPERATIONS.includes(event.operation);
+  const holdOffset = isRelease ? 0 : await context.host.connect.holdOffset();
+  return await audited(context, event, () => changeUnlocked(context, name, next, holdOffset));
 }

@@ -34,6 +34,7 @@ export async function changeUnlocked<T extends StoredConnector | null>(
   { host: { clock }, state }: Parts,
   name: string,
   compute: (all: ReadonlyMap<string, StoredConnector>) => T,
+  holdOffset = 0,
 ): Promise<T> {
   const deadlineMs = clock.monotonic() + WAIT_MS_MAX;
   while (clock.monotonic() < deadlineMs) {
@@ -41,7 +42,7 @@ export async function changeUnlocked<T extends StoredConnector | null>(
       return await state.configs.change(name, (all) => {
         if (isHeld(all.get(name)?.offsetLock, clock)) throw new LockedError();
         return compute(all);
-      });
+      }, holdOffset);
     } catch (error) {
       if (!(error instanceof LockedError)) throw error;
     }

@@ -120,6 +120,7 @@ Deno.test("beside its original, a restored sink writes nothing until it is resum
     await restored.api.waitForTask("source", "FAILED");
     await restored.api.waitForTask("sink", "FAILED");
     await control(restored, "pause");
+    await restored.api.put("sink", { ...fileSink("out", "lines"), "any.key": "changed" });
     await runProgram(["produce", "lines", "-b", restored.address], { input: "test\n" });
   }
   await using restored = await start(root, "restored");
