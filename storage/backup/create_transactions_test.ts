@@ -12,7 +12,7 @@ import {
 } from "../testing/live_log.ts";
 
 linkedAndCopied(
-  "ends at an open transaction that started several segments earlier",
+  "includes the records behind an open transaction that started several segments earlier",
   async (prepare) => {
     const live = new LiveLog();
     const { compacted } = live;
@@ -21,9 +21,9 @@ linkedAndCopied(
     compacted.segment("c=1").segment("d=1");
     prepare(live);
     const { texts, names, partition } = await live.take();
-    assertEquals(texts, ["0 a=1"]);
-    assertEquals(names, [logName(0)]);
-    assertEquals(partition.endOffset, 1);
+    assertEquals(texts, ["0 a=1", "1 b=1", "2 c=1", "3 d=1"]);
+    assertEquals(names.at(-1), logName(3));
+    assertEquals(partition.endOffset, 4);
   },
 );
 

@@ -55,7 +55,8 @@ export function committingProducers(batches: Iterable<BatchView>): number[] {
 }
 
 /**
- * Ends at the first open transaction, or after the last committed one if that is later.
+ * Ends at the first open transaction, or after the last committed or non-transactional record if
+ * that is later.
  * @param unstable The batches from an earlier last stable offset to the high watermark.
  */
 export function cutTransactions(
@@ -70,9 +71,8 @@ export function cutTransactions(
     if (batch.isControl) {
       firstOffsets.delete(producerId);
       if (endTxnMarkerOf(batch)?.committed) committedEnd = nextOffset;
-    } else if (batch.isTransactional && !firstOffsets.has(producerId)) {
-      firstOffsets.set(producerId, baseOffset);
-    }
+    } else if (!batch.isTransactional) committedEnd = nextOffset;
+    else if (!firstOffsets.has(producerId)) firstOffsets.set(producerId, baseOffset);
   }
   const committing = [...firstOffsets.keys()].filter(isCommitting);
   const [firstOpen = highWatermark] = firstOffsets.values();

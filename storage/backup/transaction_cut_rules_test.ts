@@ -17,22 +17,27 @@ function batchOf(text: string, baseOffset: number): BatchView {
   return producerBatch(Number(id), 0, 0, { baseOffset, transactional: kind === "data" });
 }
 
-Deno.test("cutTransactions() ends at the first open transaction, but includes every committed one", () => {
+Deno.test("cutTransactions() ends at the first open transaction, but includes every committed record", () => {
   const COMMITTING = 3;
   const cases = [
     { why: "no transaction", log: "plain plain", endOffset: 2 },
     { why: "the first of two open transactions", log: "plain data:1 data:2 data:1", endOffset: 1 },
     { why: "an aborted transaction is not open", log: "data:1 abort:1 plain", endOffset: 3 },
     { why: "a producer's second transaction", log: "data:1 commit:1 plain data:1", endOffset: 3 },
-    { why: "a later commit is included", log: "data:1 data:2 commit:2 plain", endOffset: 3 },
-    { why: "a later abort is not included", log: "data:1 data:2 abort:2 plain", endOffset: 0 },
+    { why: "a later commit is included", log: "data:1 data:2 commit:2 data:1", endOffset: 3 },
+    { why: "a later abort is not included", log: "data:1 data:2 abort:2", endOffset: 0 },
+    {
+      why: "a later record without a transaction is included",
+      log: "data:1 plain data:1",
+      endOffset: 2,
+    },
     {
       why: "a commit whose marker is pending includes the whole log",
-      log: "data:1 data:3 plain",
+      log: "data:1 data:3 data:1",
       endOffset: 3,
       committing: [COMMITTING],
     },
-    { why: "the marker is no longer pending", log: "data:1 data:3 commit:3 plain", endOffset: 3 },
+    { why: "the marker is no longer pending", log: "data:1 data:3 commit:3 data:1", endOffset: 3 },
   ];
   for (const { why, log, endOffset, committing = [] } of cases) {
     const batches = log.split(" ").map(batchOf);
