@@ -8,6 +8,7 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { ListenerConfig } from "../config/listener_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { superUsers } from "../config/super_users.ts";
+import { hasSasl, hasTls } from "../config/security_protocols.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
 import { LazyModule } from "../lib/os/lazy_module.ts";
 import type { Socket } from "../lib/net/sockets.ts";
@@ -38,8 +39,6 @@ import {
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
 import {
-  hasSasl,
-  hasTls,
   interBrokerListener,
   type ListenerSpec,
   peerListeners,

@@ -1,8 +1,9 @@
 /** Warns of listeners on which reusable credentials cross the network unencrypted. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
+import { hasSasl, hasTls } from "../../config/security_protocols.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { hasSasl, hasTls, type ListenerSpec } from "../network/listeners.ts";
+import type { ListenerSpec } from "../network/listeners.ts";
 
 const CLEARTEXT_MECHANISMS: readonly string[] = ["PLAIN", "OAUTHBEARER"];
 

@@ -3,6 +3,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { PRINCIPAL_CLAIM_KEY, ROLES_CLAIM_KEY } from "../../config/token_roles.ts";
+import { hasSasl } from "../../config/security_protocols.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { HttpMechanisms } from "../../security/direct_authenticator.ts";
@@ -11,7 +12,7 @@ import type { SaslMechanism } from "../../security/sasl_server_authenticator.ts"
 import type { MechanismSources } from "../../security/sasl/mechanisms.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";
 import { PlainUsers } from "../../security/sasl/plain.ts";
-import { hasSasl, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
+import { interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
 import type { NodeUser, NodeUsers } from "./node_users.ts";
 
 /** It must be loaded before a listener with SASL is configured. */

@@ -1,5 +1,6 @@
 /** TLS for one listener, which can authenticate clients by certificate. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
+import { hasSasl } from "../../config/security_protocols.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Socket } from "../../lib/net/sockets.ts";
@@ -12,7 +13,7 @@ import { type ClientAuth, readTlsSettings, type TlsSource } from "../../security
 import { subjectOf } from "../../security/tls/subject.ts";
 import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
-import { hasSasl, type ListenerSpec } from "../network/listeners.ts";
+import type { ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
 import type { AuthenticationLog } from "./authentication_log.ts";
 

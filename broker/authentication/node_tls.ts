@@ -2,13 +2,14 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
+import { hasTls } from "../../config/security_protocols.ts";
 import type { Timer } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { TlsSettings } from "../../lib/tls/tls_settings.ts";
 import type { ReloadFailures } from "../../security/reload_failures.ts";
 import { readClientTls, readTlsSettings } from "../../security/tls/settings.ts";
 import { HTTP_LISTENER, httpsListeners } from "../network/https_listeners.ts";
-import { hasTls, interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
+import { interBrokerListener, type ListenerSpec } from "../network/listeners.ts";
 import type { AuthenticationLog } from "./authentication_log.ts";
 import { ListenerTls } from "./listener_tls.ts";
 import { PROBE_INTERVAL_MS } from "./peer_probes.ts";

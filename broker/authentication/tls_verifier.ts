@@ -1,6 +1,7 @@
 /** Determines the roles of each listener's keystore and truststore, and verifies them for those roles. */
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
+import { hasSasl, hasTls } from "../../config/security_protocols.ts";
 import { decodePemCertificates } from "../../lib/tls/tls_certificate.ts";
 import { defaultAuthorities } from "../../lib/tls/tls_default_cas.ts";
 import type { TlsClientSettings, TlsSettings } from "../../lib/tls/tls_settings.ts";
@@ -13,7 +14,7 @@ import { certificateWarnings, type Validity } from "../../security/tls/certifica
 import { subjectOf } from "../../security/tls/subject.ts";
 import { advertisedHost } from "../network/advertised_address.ts";
 import { GRPC_LISTENER, HTTP_LISTENER } from "../network/https_listeners.ts";
-import { hasSasl, hasTls, peerListeners } from "../network/listeners.ts";
+import { peerListeners } from "../network/listeners.ts";
 import { type ListenerTls, readClientAuth, readPrincipalMapper } from "./listener_tls.ts";
 import type { ProbeOptions } from "./peer_probes.ts";
 import { isMultiNode } from "./peer_security.ts";

@@ -6,28 +6,8 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
+import { requiresLogin, SECURITY_PROTOCOLS } from "../../config/security_protocols.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
-
-/** Kafka's security protocol IDs. */
-const SECURITY_PROTOCOLS: Readonly<Record<string, number>> = {
-  PLAINTEXT: 0,
-  SSL: 1,
-  SASL_PLAINTEXT: 2,
-  SASL_SSL: 3,
-};
-
-/** Whether a security protocol uses TLS. */
-export const hasTls = (protocol: number) =>
-  protocol === SECURITY_PROTOCOLS.SSL || protocol === SECURITY_PROTOCOLS.SASL_SSL;
-
-/** Whether a security protocol uses SASL. */
-export const hasSasl = (protocol: number) =>
-  protocol === SECURITY_PROTOCOLS.SASL_PLAINTEXT || protocol === SECURITY_PROTOCOLS.SASL_SSL;
-
-/** Whether a listener with this protocol and `ssl.client.auth` admits no anonymous client. */
-export function requiresLogin(protocol: number, clientAuth: string | null | undefined): boolean {
-  return hasSasl(protocol) || (hasTls(protocol) && clientAuth?.toLowerCase() === "required");
-}
 
 /** The configuration of one listener. */
 export interface ListenerSpec {

@@ -3,6 +3,7 @@
  * and drains them at shutdown.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { hasSasl, hasTls } from "../../config/security_protocols.ts";
 import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
 import { aboutEvery } from "../../lib/async/periodic.ts";
 import { messageOf } from "../../lib/error_message.ts";
@@ -24,7 +25,7 @@ import {
   type Transport,
 } from "./connection.ts";
 import { ConnectionLimits } from "./connection_limits.ts";
-import { hasSasl, hasTls, type ListenerSpec } from "./listeners.ts";
+import type { ListenerSpec } from "./listeners.ts";
 import { NO_PEERS, PeerAdmission, type PeerIdentity, shortClientId } from "./peer_admission.ts";
 import type { RequestTimes } from "./response.ts";
 import { ThrottledConnections } from "./throttled_connections.ts";

@@ -1,9 +1,7 @@
 /** Detects a restored cluster to which no SCRAM client could authenticate. */
+import { hasSasl } from "../../config/security_protocols.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { Settings } from "./restored_settings.ts";
-
-/** The IDs of SASL_PLAINTEXT and SASL_SSL. */
-const SASL_PROTOCOLS: readonly number[] = [2, 3];
 
 function enablesScram(settings: Settings): boolean {
   return Object.entries(settings).some(([name, value]) =>
@@ -17,7 +15,7 @@ function enablesScram(settings: Settings): boolean {
  */
 export function usesScram(image: MetadataImage, old: Settings | null, own: Settings): boolean {
   const hadSasl = image.brokers.values().some(({ endpoints }) =>
-    endpoints.some(({ securityProtocol }) => SASL_PROTOCOLS.includes(securityProtocol))
+    endpoints.some(({ securityProtocol }) => hasSasl(securityProtocol))
   );
   return enablesScram(own) || (hadSasl && (old === null || enablesScram(old)));
 }

@@ -4,8 +4,6 @@
  * configuration already specifies how they authenticate to each other.
  */
 import {
-  hasSasl,
-  hasTls,
   interBrokerListener,
   type ListenerSpec,
   listenerSpecs,
@@ -15,6 +13,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { superUsers } from "../../config/super_users.ts";
+import { hasSasl, hasTls } from "../../config/security_protocols.ts";
 import type { Random } from "../../lib/random.ts";
 
 export const CONTROLLER_LISTENER = "CONTROLLER";

@@ -2,7 +2,7 @@
  * A read-only cluster imports the records of its source, but not its ACLs and users. So it reads a
  * secured source only if it is secured too. This module is loaded only with an object store.
  */
-import { listenerSpecs, requiresLogin } from "../../broker/network/listeners.ts";
+import { listenerSpecs } from "../../broker/network/listeners.ts";
 import type { Settings } from "../../cluster/backup/restored_settings.ts";
 import {
   type Checkpoint,
@@ -14,6 +14,7 @@ import { AUTHORIZER, AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
+import { requiresLogin } from "../../config/security_protocols.ts";
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
