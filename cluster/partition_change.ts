@@ -42,6 +42,8 @@ export interface PartitionChangeContext {
   readonly recordVersion: number;
   readonly directoriesAssigned: boolean;
   readonly epochBumpedOnShrink: boolean;
+  /** Whether the replicas are known to run on more than one machine. */
+  readonly spansMachines?: (replicas: readonly number[]) => boolean;
   /** Returns the log directory for a newly added replica. */
   readonly defaultDirectory: (replica: number) => string;
 }
@@ -275,8 +277,19 @@ class PartitionChange {
   private bumpEpochForShrunkIsr(): void {
     const { change, partition } = this;
     const { isr } = change;
-    if (!this.context.epochBumpedOnShrink || change.leader !== undefined || !isr) return;
+    if (change.leader !== undefined || !isr) return;
+    if (!this.context.epochBumpedOnShrink && !this.needsFollowerSyncs(isr)) return;
     if (partition.isr.some((replica) => !isr.includes(replica))) change.leader = partition.leader;
+  }
+
+  /**
+   * If the ISR shrinks to one machine, its followers' positions must not count until they have
+   * fsynced (ADR 88). In a new epoch, the leader waits for their next fetch.
+   */
+  private needsFollowerSyncs(isr: readonly number[]): boolean {
+    const { spansMachines } = this.context;
+    if (isr.length < 2 || spansMachines === undefined) return false;
+    return spansMachines(this.partition.isr) && !spansMachines(isr);
   }
 
   private updateLastKnownElr(): void {

@@ -10,6 +10,7 @@ import {
   isEpochBumpedOnShrink,
   partitionRecordVersion,
 } from "../features.ts";
+import { spansMachines } from "../image/machines.ts";
 import {
   isActive,
   type MetadataImage,
@@ -52,6 +53,7 @@ function changeContextFactory(
     recordVersion: partitionRecordVersion(image),
     directoriesAssigned: areDirectoriesAssigned(image),
     epochBumpedOnShrink: isEpochBumpedOnShrink(image),
+    spansMachines: (replicas: readonly number[]) => spansMachines(image.brokers, replicas),
     defaultDirectory: (replica: number) => defaultDirectory(image, replica),
   };
   return (partitionId) => {

@@ -33,6 +33,12 @@ export function brokersOnOtherMachines(
   return new Set(others.map(({ id }) => id));
 }
 
+/** Whether the brokers are known to run on more than one machine. */
+export function spansMachines(brokers: MetadataImage["brokers"], ids: readonly number[]): boolean {
+  const machines = ids.flatMap((id) => brokers.has(id) ? machineOf(brokers.get(id)!) ?? [] : []);
+  return machines.some((machine) => machine !== machines[0]);
+}
+
 /** Whether all unfenced brokers are known to share the machine of `nodeId`. */
 export function runsOnOneMachine({ brokers }: MetadataImage, nodeId: number): boolean {
   const local = brokers.get(nodeId);

@@ -190,8 +190,7 @@ export class Partition extends Watchable {
     // The only replica has fsynced its committed records before the restart.
     const wasSyncing = this.state === null ? image.replicas.length === 1 : this.syncsAcks;
     this.state = image;
-    // The records that were committed so far may have relied on another machine.
-    if (!wasSyncing && this.syncsAcks) this.host.syncInBackground(this.log);
+    if (!wasSyncing && this.syncsAcks) this.syncEarlierRecords(isNewEpoch);
     invariant(image.leaderEpoch >= this.epoch, "the leader epoch never decreases");
     this.epoch = image.leaderEpoch;
     this.log.isFollower = !this.isLeader && image.replicas.length > 1;
@@ -237,6 +236,15 @@ export class Partition extends Watchable {
     if (state === null || !this.log.config.syncsAcks) return false;
     for (const id of state.isr) if (host.isOnOtherMachine(id)) return false;
     return state.isr.includes(host.nodeId);
+  }
+
+  /** They were appended for an ISR with another machine, and some may await their acknowledgment. */
+  private syncEarlierRecords(isNewEpoch: boolean): void {
+    const { host, log } = this;
+    if (log.highWatermark >= log.logEndOffset) return host.syncInBackground(log);
+    log.requestSync();
+    // A follower reports its position again in a new epoch, once it has fsynced too.
+    if (isNewEpoch) this.leadership?.forgetPositionsAfter(log.highWatermark);
   }
 
   /** Makes the appended records survive one machine's power failure by the time they are committed. */

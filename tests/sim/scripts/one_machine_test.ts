@@ -196,3 +196,23 @@ Deno.test("a stalled fsync of an offset commit delays neither broker nor group h
     resume();
     assertEquals(errorName((await commit).topics[0].partitions[0].errorCode), "NONE");
   }));
+
+for (const { name, kernels, replicas, isr } of ON_ONE_MACHINE.slice(2)) {
+  for (const id of isr) {
+    Deno.test(`${name}: a write that is pending during the shrink waits for node ${id}'s fsync`, () =>
+      ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+        await arrange(cluster, { name, kernels, replicas, isr: replicas }, -1);
+        const leader = cluster.replicaOn(1, "t")!;
+        const { disk } = cluster.node(id);
+        const stalled = Promise.withResolvers<void>();
+        disk.syncDelay = (path) => path.includes("/t-0/") ? stalled.promise : Promise.resolve();
+        cluster.isolateFromPeers(3);
+        const written = cluster.produce("t", ["pending"]);
+        await cluster.until("the ISR has shrunk", () => leader.image!.isr.length === isr.length);
+        assert(await isPending(cluster, written), "the write did not wait");
+        stalled.resolve();
+        await written;
+        assertEquals(fsyncedOn(cluster, isr), isr.map(() => 2));
+      }));
+  }
+}
