@@ -44,7 +44,7 @@ import {
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
 import { checkReadOnlyMode } from "./read_only_checks.ts";
-import { requireAuthorizerForAcls } from "./startup/stored_acls.ts";
+import { requireStoredSecurity } from "./startup/stored_security.ts";
 import { checkTiering } from "./tiering_checks.ts";
 import { requireNoReplacedDirectory } from "./missing_directories.ts";
 import { MirrorHost } from "./mirror_host.ts";
@@ -380,7 +380,7 @@ export class Broker {
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(startup);
     requireSupportedLevels(loader.image);
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
-    requireAuthorizerForAcls(loader.image, this.config);
+    requireStoredSecurity(loader.image, this.config);
     applyClusterSize(this.config, loader.image);
     this.applyConfigs(loader.image);
     this.security.tls?.startVerifying();
@@ -439,7 +439,7 @@ export class Broker {
     // assignments.
     await raft.waitForOffset(lifecycle.brokerEpoch + 1);
     // A new node may have had no metadata at the first check.
-    requireAuthorizerForAcls(loader.image, this.config);
+    requireStoredSecurity(loader.image, this.config);
     checkReadOnlyMode(loader.image, this.config);
     this.startClockMonitor();
     this.monitoring.state.transitionTo("recovering");

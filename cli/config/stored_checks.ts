@@ -22,7 +22,7 @@ import { applyStoredConfigs } from "../../server/dynamic_configs.ts";
 import { listenerLogins } from "../../server/http/authentication/listener_logins.ts";
 import { nodeDirectory } from "../../server/local_cluster/node_configs.ts";
 import { checkStart } from "../../server/start_broker.ts";
-import { requireAuthorizerForAcls } from "../../server/startup/stored_acls.ts";
+import { requireStoredSecurity } from "../../server/startup/stored_security.ts";
 import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { locateError } from "./options.ts";
@@ -121,7 +121,7 @@ export async function runStoredChecks(rawConfig: RawConfig): Promise<string[]> {
   }
   if (node === null) return [];
   try {
-    requireAuthorizerForAcls(node.image, config);
+    requireStoredSecurity(node.image, config);
   } catch (error) {
     throw locateError(error, rawConfig);
   }

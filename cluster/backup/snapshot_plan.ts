@@ -46,6 +46,7 @@ import { usesScram } from "./scram_users.ts";
 import { isUnpromoted, mirrorSettingsRecords, withMirrorState } from "./snapshot_mirror.ts";
 import { planRetention } from "./snapshot_retention.ts";
 import { OMITTED_USERS, readSettings } from "./snapshot_settings.ts";
+import { securedSourceRecord } from "./source_access.ts";
 import { highestSchemaIdInFiles } from "./source_settings.ts";
 
 export interface SnapshotPlanOptions {
@@ -92,6 +93,7 @@ export class SnapshotPlan {
     this.settings = [
       ...this.planSettings(records, image),
       ...this.planOffsetsRetention(),
+      ...manifest.settings?.isSecured ? [securedSourceRecord(true)] : [],
       ...mirrorSettingsRecords(selected, image),
     ];
     this.warnings.push(...heldMirrorWarnings(selected.filter(isUnpromoted).length));

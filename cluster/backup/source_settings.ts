@@ -16,7 +16,9 @@ import type { MetadataImage } from "../image/metadata_image.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
 import { highestSchemaIdIn } from "../../protocol/records/schema_ids.ts";
+import { publicSettingsOf } from "./restored_settings.ts";
 import { encodeSettings } from "./snapshot_settings.ts";
+import { isSecuredCluster } from "./source_access.ts";
 
 /** A running node may replace a file between the listing and the read. */
 const READS_MAX = 20;
@@ -53,6 +55,7 @@ export async function readSourceSettings(
         omittedTopics: internalTopicNames(config).filter((name) =>
           image.topicsByName.has(name) && !topics.some((topic) => topic.name === name)
         ),
+        ...isSecuredCluster(image, publicSettingsOf(config)) && { isSecured: true as const },
         ...options.isPart &&
           { directoryIds: [...image.brokers.values()].flatMap(({ directories }) => directories) },
         // A damaged `_schemas` must not prevent the backup of other topics.

@@ -20,6 +20,7 @@ import type { MetadataImage } from "../image/metadata_image.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { batchesIn } from "../../storage/remote/object_builder.ts";
 import { firstSchemaIdAfter } from "../backup/schema_ids.ts";
+import { isSecuredCluster, securedSourceRecord } from "../backup/source_access.ts";
 import { awaitsPromotion, mirrorTopicOf } from "../image/mirror_topics.ts";
 import { reservedSchemaIdOf } from "../image/used_schema_ids.ts";
 import { mirrorTopicRecords } from "../mirror/state_records.ts";
@@ -115,6 +116,8 @@ export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
     draft.configure(SCHEMAS_TOPIC, { [FIRST_SCHEMA_ID]: `${firstSchemaId}` });
   }
   preserveSettings(draft, checkpoint, config);
+  const isSecured = isSecuredCluster(checkpoint.image, checkpoint.origin?.settings ?? {});
+  draft.apply([securedSourceRecord(isSecured)]);
   adaptMirrorTopics(draft, topics);
   const recovered = topics.flatMap((topic) => topic.partitions).flatMap(({ recovery }) =>
     recovery?.manifest ?? []

@@ -4,6 +4,7 @@
  */
 import { listenerSpecs } from "../../broker/network/listeners.ts";
 import type { Settings } from "../../cluster/backup/restored_settings.ts";
+import { authenticatesClients, isSecuredCluster } from "../../cluster/backup/source_access.ts";
 import {
   type Checkpoint,
   listCheckpoints,
@@ -14,7 +15,6 @@ import { AUTHORIZER, AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
-import { requiresLogin } from "../../config/security_protocols.ts";
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
@@ -27,19 +27,6 @@ import type { Environment } from "../environment.ts";
 /** How long a store that does not respond may delay the startup. */
 const STARTUP_WAIT_MS_MAX = 10_000;
 
-interface Listener {
-  readonly name: string;
-  readonly securityProtocol: number;
-}
-
-function authenticatesAll(listeners: readonly Listener[], settings: Settings): boolean {
-  return listeners.length > 0 && listeners.every(({ name, securityProtocol }) => {
-    const clientAuth = settings[`listener.name.${name.toLowerCase()}.ssl.client.auth`] ??
-      settings["ssl.client.auth"];
-    return requiresLogin(securityProtocol, clientAuth);
-  });
-}
-
 /** Returns why a node that has no authorizer must not serve the source's records, or null. */
 function exposureOf(checkpoint: Checkpoint | null, config: BrokerConfig): string | null {
   if (checkpoint === null) return null;
@@ -49,10 +36,9 @@ function exposureOf(checkpoint: Checkpoint | null, config: BrokerConfig): string
     return `${AUTHORIZER_KEY}: the source cluster restricts access with ACLs, which a read-only ` +
       `cluster does not import, so every client could read its topics; ${remedy}`;
   }
-  const theirs = [...image.brokers.values()].flatMap(({ endpoints }) => endpoints);
   const own = listenerSpecs(config).filter(({ role }) => role === "broker");
-  const isOpen = !authenticatesAll(own, Object.fromEntries(config.staticConfigs));
-  if (!isOpen || !authenticatesAll(theirs, settings)) return null;
+  const isOpen = !authenticatesClients(own, Object.fromEntries(config.staticConfigs));
+  if (!isOpen || !isSecuredCluster(image, settings)) return null;
   return `${AUTHORIZER_KEY}: the source cluster requires authentication, but anonymous clients ` +
     `could read its topics here; require authentication on all listeners, or ${remedy}`;
 }

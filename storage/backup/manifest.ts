@@ -99,6 +99,8 @@ export interface SnapshotSettings {
   readonly omittedTopics: readonly string[];
   /** Absent if the node had no readable replica of `_schemas`. */
   readonly highestSchemaId?: number;
+  /** Set if the cluster is known to have had an authorizer, or a login on every listener. */
+  readonly isSecured?: true;
   /** Absent if it is unknown, or if the snapshot has no groups. */
   readonly offsetsRetentionMinutes?: number;
   /**
@@ -241,6 +243,7 @@ function parseSettings(json: Field): SnapshotSettings {
     omittedTopics: json.get("omittedTopics").list().map((each) => each.text()),
     ...json.has("offsetsRetentionMinutes") &&
       { offsetsRetentionMinutes: json.get("offsetsRetentionMinutes").count() },
+    ...json.has("isSecured") && { isSecured: true as const },
     ...json.has("highestSchemaId") && { highestSchemaId: json.get("highestSchemaId").count() },
   };
 }

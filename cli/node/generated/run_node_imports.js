@@ -688,7 +688,7 @@ import "../../../server/startup/installation.ts";
 import "../../../server/startup/launch_node.ts";
 import "../../../server/startup/mount_record.ts";
 import "../../../server/startup/private_directories.ts";
-import "../../../server/startup/stored_acls.ts";
+import "../../../server/startup/stored_security.ts";
 import "../../../server/temporary_data.ts";
 import "../../../server/tiering_checks.ts";
 import "../../../services/connect/mount.ts";

@@ -3,10 +3,12 @@ import { lines, run } from "../../../cli/testing/run.ts";
 import { AUTHORIZER, AUTHORIZER_KEY } from "../../../config/broker/authorizer.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { createAcls } from "../../../client/admin/acls.ts";
+import { createTopics } from "../../../client/admin/create_topic.ts";
 import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { createAcl } from "../../../security/testing/acls.ts";
 import { startBroker } from "../../../server/start_broker.ts";
+import { Credentials } from "../../support/credentials.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { type Configs, TestBroker } from "../../support/test_broker.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
@@ -61,6 +63,31 @@ Deno.test("stored ACLs: a restored node needs an authorizer, until the steps in 
   assertEquals((await check(config)).code, 0);
   await using broker = await startBroker({ config });
   assertMatch(await takhin("topic", "list", `-b${broker.bootstrapServers}`), /payroll/);
+});
+
+Deno.test("restore: the first start of a secured cluster's copy must be secured too", async () => {
+  const login = {
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+    "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+    "initial.users": "admin:admin-secret",
+  };
+  for (const secured of [login, WITH_AUTHORIZER]) {
+    await using source = await TestBroker.start(secured);
+    using credentials = new Credentials(source.broker);
+    await createTopics(credentials.client, [{ name: "payroll" }]);
+    await source.broker.close();
+    await using directory = await TemporaryDirectory.create();
+    const snapshot = directory.join("snapshot");
+    const sourceConfig = settings({ ...secured, "log.dirs": source.directory });
+    await takhin("snapshot", "create", "--all-topics", "--to", snapshot, ...sourceConfig);
+    await takhin("snapshot", "restore", snapshot, "--to", directory.join("data"));
+
+    const config = { "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": directory.join("data") };
+    assertMatch((await check(config)).err, /restored from a secured cluster/);
+    await assertRejects(() => startBroker({ config }), ConfigError, "from a secured cluster");
+    await (await startBroker({ config: { ...config, ...secured } })).close();
+    await (await startBroker({ config })).close();
+  }
 });
 
 Deno.test("stored ACLs: config check reads the metadata of a running node, also below --nodes", async () => {
