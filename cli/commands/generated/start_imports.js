@@ -75,6 +75,7 @@ import "../../../config/remote_store.ts";
 import "../../../config/s3_role.ts";
 import "../../../config/sasl_classes.ts";
 import "../../../config/security_keys.ts";
+import "../../../config/security_protocols.ts";
 import "../../../config/security_rules.ts";
 import "../../../config/super_users.ts";
 import "../../../config/token_roles.ts";
