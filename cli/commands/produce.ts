@@ -30,7 +30,7 @@ const OPTION_NAMES = {
   format: "takhin import --format",
   table: "takhin import --table",
   dialect: "takhin import --dialect",
-  discardTimestamps: "takhin import --discard-timestamps",
+  discardTimestamps: "--discard-timestamps",
   discardPartitions: "takhin import --discard-partitions",
   keepPartitions: "takhin import --keep-partitions",
 } as const;
@@ -106,6 +106,7 @@ function jsonReader(args: Arguments): InputReader {
       encoding,
       format: "json",
       defaultDialect: "compact",
+      discardTimestamps: args.has("discard-timestamps"),
       optionNames: OPTION_NAMES,
     });
   const { fixedKey, headers } = commonFields(args);
@@ -160,6 +161,9 @@ export const produce: Command = {
     },
     json: { summary: "Parse each line as a JSON record" },
     encoding: { value: "NAME", summary: "With --json: text encoding (default: detect Unicode)" },
+    "discard-timestamps": {
+      summary: "With --json: ignore the timestamps, and use the current time",
+    },
     ...WRITE_OPTIONS,
     "json-result": { summary: "Print the result as one JSON object" },
   },

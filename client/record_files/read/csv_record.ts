@@ -9,14 +9,12 @@ import {
 import { excerpt, formatNames, type ReadContext, RecordProblem } from "./context.ts";
 import { compactContent, exportContent, headerSlots } from "./json_content.ts";
 import {
+  checkTimestampUnit,
   isScientific,
-  looksLikeSeconds,
   NO_TIMESTAMP,
   parseOrigin,
   parseTimestamp,
   parseTransaction,
-  timestampProblem,
-  warnIfImplausible,
 } from "./metadata.ts";
 import { type FileRecord, RecordFileError, type SkipReason } from "../types.ts";
 import { CSV_COLUMNS } from "../write.ts";
@@ -191,10 +189,7 @@ export class CsvRecords {
     // The time column survives a spreadsheet that rounds the timestamp.
     const usesTime = cell("time") !== "" && (!this.indexes.has("timestamp") || isScientific(text));
     const timestamp = parseTimestamp(usesTime ? cell("time") : text, context);
-    if (looksLikeSeconds(timestamp) && !this.isExport) {
-      throw timestampProblem(text, "seems to be in seconds", "Multiply it by 1000", context);
-    }
-    if (!this.isExport) warnIfImplausible(timestamp, context);
+    if (!this.isExport) checkTimestampUnit(timestamp, text, context);
     if (cell("time") !== "" && !usesTime && Date.parse(cell("time")) !== timestamp) {
       context.warn("time", "The time column differs from the timestamp column, and is ignored.");
     }

@@ -13,11 +13,11 @@ import {
 } from "./json_content.ts";
 import { fieldNames, type JsonFields } from "./json_fields.ts";
 import {
+  checkTimestampUnit,
   NO_TIMESTAMP,
   parseOrigin,
   parseTimestamp,
   parseTransaction,
-  warnIfImplausible,
 } from "./metadata.ts";
 import type { FileRecord, JsonDialect, SkipReason } from "../types.ts";
 
@@ -182,8 +182,10 @@ function scalarText(json: JsonSource | undefined): string {
 
 function readTimestamp(fields: JsonFields, context: ReadContext): number | undefined {
   if (context.options.discardTimestamps) return undefined;
-  const timestamp = parseTimestamp(scalarText(either(fields, "timestamp", "ts")), context);
-  if (!fields.has("offset")) warnIfImplausible(timestamp, context);
+  const text = scalarText(either(fields, "timestamp", "ts"));
+  const timestamp = parseTimestamp(text, context);
+  // A record with an offset was read from a topic, which may have any timestamp.
+  if (!fields.has("offset")) checkTimestampUnit(timestamp, text, context);
   return timestamp ?? (fields.text("timestampType") === "none" ? NO_TIMESTAMP : undefined);
 }
 

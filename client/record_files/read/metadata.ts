@@ -23,12 +23,12 @@ export function isScientific(text: string): boolean {
 }
 
 /** As milliseconds, ten digits are in the first months of 1970. As seconds, they are after 2001. */
-export function looksLikeSeconds(timestamp: number | undefined): boolean {
+function looksLikeSeconds(timestamp: number | undefined): boolean {
   return timestamp !== undefined && timestamp >= 1e9 && timestamp < 1e10;
 }
 
 /** Outside 1973 to 2286, a number is more likely a spreadsheet's serial date, a date without dashes or another unit. */
-export function warnIfImplausible(timestamp: number | undefined, context: ReadContext): void {
+function warnIfImplausible(timestamp: number | undefined, context: ReadContext): void {
   if (timestamp === undefined || timestamp <= 0 || (timestamp >= 1e11 && timestamp < 1e13)) return;
   const period = timestamp < 1e11 ? "before 1974" : "after 2285";
   context.warn(
@@ -38,7 +38,19 @@ export function warnIfImplausible(timestamp: number | undefined, context: ReadCo
   );
 }
 
-export function timestampProblem(
+/** Checks a timestamp that was not read from a topic. `text` is its form in the file. */
+export function checkTimestampUnit(
+  timestamp: number | undefined,
+  text: string,
+  context: ReadContext,
+): void {
+  if (looksLikeSeconds(timestamp)) {
+    throw timestampProblem(text, "seems to be in seconds", "Multiply it by 1000", context);
+  }
+  warnIfImplausible(timestamp, context);
+}
+
+function timestampProblem(
   text: string,
   cause: string,
   fix: string,

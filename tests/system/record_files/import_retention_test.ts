@@ -22,7 +22,7 @@ Deno.test("every way to import refuses month-old records for a new topic, and na
   ];
   for (const { code, err } of runs) {
     assertEquals(code, 1);
-    assertMatch(err, /line 1: .*retention\.ms is 604800000.* --discard-timestamps/);
+    assertMatch(err, /line 1: .*retention\.ms is 604800000.* using --discard-timestamps/);
   }
   for (const query of ["", "dryRun=true"]) {
     const { status, body } = await fixture.upload("t", file, query);
@@ -32,7 +32,38 @@ Deno.test("every way to import refuses month-old records for a new topic, and na
 
   assertEquals((await fixture.import("t", file, "--discard-timestamps")).code, 0);
   assertEquals((await fixture.upload("t", file, "keepTimestamps=false")).status, 200);
-  assertEquals((await fixture.read("t")).length, 24);
+  await fixture.output(
+    "produce",
+    "t",
+    "--json",
+    "-f",
+    await fixture.save(file),
+    "--discard-timestamps",
+  );
+  assertEquals((await fixture.read("t")).length, 36);
+});
+
+Deno.test("import: rejects a JSON timestamp in seconds, unless it was read from a topic", async () => {
+  await using fixture = await RecordFilesFixture.start();
+  const timestamp = 1_767_225_600;
+  await fixture.createTopic("default");
+  await fixture.createTopic("compacted", 1, { "cleanup.policy": "compact" });
+  for (const topic of ["default", "compacted"]) {
+    const { code, err } = await fixture.import(
+      topic,
+      JSON.stringify({ key: "k", value: "v", timestamp }),
+    );
+    assertEquals([code, await fixture.read(topic)], [1, []]);
+    assertMatch(err, /line 1: .*seems to be in seconds\. Multiply it by 1000/);
+  }
+  await fixture.produce("default", [{ key: Uint8Array.of(1), value: null, timestamp }]);
+  for (const command of ["export", "consume"]) {
+    await fixture.import("compacted", await fixture.output(command, "default", "--json"));
+  }
+  assertEquals((await fixture.read("compacted")).map((each) => each.timestamp), [
+    timestamp,
+    timestamp,
+  ]);
 });
 
 Deno.test("import: refuses a record only if the topic's configs make it expire soon", async () => {
