@@ -2,11 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { Format } from "../../services/records/content.ts";
-import {
-  blockedPartitions,
-  type ExportOptions,
-  ExportText,
-} from "../../services/records/scan/export_text.ts";
+import { type ExportOptions, ExportText } from "../../services/records/scan/export_text.ts";
 import { searchChunk, type SearchSpec } from "../../services/records/scan/chunk.ts";
 import { type RangeRequest, resolveRanges } from "../../services/records/scan/ranges.ts";
 import { TopicScan } from "../../services/records/scan/topic_scan.ts";
@@ -20,6 +16,7 @@ import { print, printError, Progress } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
 import { transferText } from "../format/transfer.ts";
 import { writeFileAtomically } from "../format/output_file.ts";
+import { waitForCommittedRecords } from "./open_transactions.ts";
 import { isolationFrom, openTransactionWarning, selectedPartitions } from "./read_options.ts";
 import { withSerdes } from "../connection/schema_registry.ts";
 
@@ -38,9 +35,14 @@ export function exportTopic(args: Arguments, request: ExportRequest): Promise<nu
       const isolation = isolationFrom(args, config);
       const partitions = selectedPartitions(args, await cluster.topic(topic));
       const range = { partitions, from, to, isolation };
+      const blocked = isolation === "committed"
+        ? await waitForCommittedRecords(cluster, topic, range, {
+          clock: cluster.clock,
+          onWait: (message) => printError(`${PROGRAM}: ${message}`),
+        })
+        : [];
       const scan = await openScan(cluster, serdes, request, range);
       const text = new ExportText(scan, request);
-      const blocked = await blockedPartitions(cluster, topic, range);
       if (file === undefined) await writeAll(scan, text, print);
       else await writeFileAtomically(file, (write) => writeAll(scan, text, write));
       if (blocked.length > 0) printError(`${PROGRAM}: ${openTransactionWarning(blocked)}`);

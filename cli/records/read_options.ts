@@ -31,8 +31,12 @@ export function isolationFrom(args: Arguments, { readsCommitted }: ClientConfig)
   return isUncommitted ? "uncommitted" : "committed";
 }
 
+export function partitionsText(partitions: readonly number[]): string {
+  return `${partitions.length === 1 ? "partition" : "partitions"} ${partitions.join(", ")}`;
+}
+
 export function openTransactionWarning(partitions: readonly number[]): string {
-  const where = `${partitions.length === 1 ? "partition" : "partitions"} ${partitions.join(", ")}`;
+  const where = partitionsText(partitions);
   return `stopped at an open transaction in ${where}; use --isolation uncommitted to read past it`;
 }
 

@@ -1,5 +1,12 @@
 /** What the export API, `takhin export` and `consume` include, and how they report it. */
-import { lines } from "../../../cli/testing/run.ts";
+import { InputError } from "../../../cli/command.ts";
+import { waitForCommittedRecords } from "../../../cli/records/open_transactions.ts";
+import { lines, runWith } from "../../../cli/testing/run.ts";
+import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { type Clock, systemClock } from "../../../lib/async/clock.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
+import { openTransaction, startProducer } from "../../support/open_transactions.ts";
 import type { Record } from "../../../services/console/api/records.ts";
 import {
   assert,
@@ -53,10 +60,9 @@ Deno.test("exports and consume read committed records by default, and report an 
   assertEquals(await found("order=oldest"), committed.body);
   assertEquals(await found("order=oldest&isolation=uncommitted"), all.body);
 
-  const exported = await fixture.cli("export", "t");
   const consumed = await fixture.cli("consume", "t");
-  assertEquals([exported.out, consumed.out], [committed.body, "a\nc\n"]);
-  for (const { err } of [exported, consumed]) assertMatch(err, /open transaction in partition 0/);
+  assertEquals(consumed.out, "a\nc\n");
+  assertMatch(consumed.err, /open transaction in partition 0/);
   assertEquals((await fixture.cli("consume", "t", "--follow", "-n", "2")).out, "a\nc\n");
   assertEquals(await fixture.cli("export", "t", "--isolation", "uncommitted"), {
     code: 0,
@@ -77,6 +83,64 @@ Deno.test("exports and consume read committed records by default, and report an 
     (await fixture.cli("consume", "t", "--command-config", properties)).out,
     "a\nb\nc\nd\ne\n",
   );
+});
+
+Deno.test("export: waits for an open transaction that precedes acknowledged records", async () => {
+  await using fixture = await RecordFilesFixture.start();
+  await fixture.createTopic("t");
+  await fixture.produce("t", values("a"));
+  using client = fixture.api.client();
+  await openTransaction(client, "live", await startProducer(client, "pay"), "t");
+  await fixture.produce("t", values("b"));
+  const waiting = Promise.withResolvers<void>();
+  const server = `127.0.0.1:${fixture.api.node.port}`;
+  const exported = runWith({ onErrorOutput: () => waiting.resolve() }, "export", "t", "-b", server);
+  await waiting.promise;
+  // A transaction that starts after the export does not hold it up.
+  await fixture.transact("t", values("later"), "open");
+  // The producer's next instance aborts its transaction.
+  await startProducer(client, "pay");
+  const { code, out, err } = await exported;
+  assertEquals([code, states(out)], [0, ["a null", "b null"]]);
+  assertMatch(err, /^takhin: waiting .* open transaction in partition 0.*\n$/);
+});
+
+Deno.test("export: an open transaction is an error only if it hides committed records of the export", async () => {
+  await using fixture = await RecordFilesFixture.start();
+  using client = fixture.api.client();
+  const endTransaction = async (topic: string, isCommit: boolean) => {
+    const producer = await startProducer(client, `end-${topic}`);
+    await openTransaction(client, "live", producer, topic);
+    await fixture.wire.request(EndTxn, 5, { ...producer, committed: isCommit });
+    await waitUntil(
+      async () => (await listOffsets(client, topic, [0], LATEST)).get(0) === 4,
+      "the marker",
+    );
+  };
+  for (const topic of ["plain", "committed", "aborted"]) {
+    await fixture.createTopic(topic);
+    await fixture.produce(topic, values("a"));
+    await fixture.transact(topic, values("open"), "open");
+    if (topic === "plain") await fixture.produce(topic, values("b"));
+    else await endTransaction(topic, topic === "committed");
+  }
+  const fastClock: Clock = {
+    now: systemClock.now,
+    monotonic: () => 1_000 * systemClock.monotonic(),
+    schedule: (delayMs, run) => systemClock.schedule(delayMs / 1_000, run),
+  };
+  const wait = (topic: string, times: { from?: number; to?: number } = {}) =>
+    waitForCommittedRecords(client, topic, { partitions: [0], ...times }, {
+      clock: fastClock,
+      onWait() {},
+    });
+  for (const topic of ["plain", "committed"]) {
+    await assertRejects(() => wait(topic), InputError, "takhin transaction abort");
+  }
+  for (const times of [{ from: 2 }, { to: 1 }]) assertEquals(await wait("plain", times), [0]);
+  const { code, out, err } = await fixture.cli("export", "aborted");
+  assertEquals([code, states(out)], [0, ["a null"]]);
+  assertMatch(err, /^takhin: stopped at an open transaction in partition 0/);
 });
 
 Deno.test("a CSV export keeps the old columns, and adds the time, tombstones and a byte-order mark", async () => {
