@@ -1,4 +1,5 @@
 /** The schema options of `produce` and `import`. */
+import type { ClusterClient } from "../../client/cluster.ts";
 import type { ImportSchemas } from "../../client/record_files/import/types.ts";
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
@@ -51,7 +52,7 @@ async function partOptions(
 export function withImportSchemas<T>(
   args: Arguments,
   topic: string,
-  run: (openSchemas: () => Promise<ImportSchemas>) => Promise<T>,
+  run: (openSchemas: (cluster: ClusterClient) => Promise<ImportSchemas>) => Promise<T>,
 ): Promise<T> {
   return withRegistry(args, async (registry) => {
     const serdes = new Serdes(registry, () => systemClock.monotonic());
@@ -63,7 +64,9 @@ export function withImportSchemas<T>(
       key: await partOptions(args, serdes, "key-"),
       value: await partOptions(args, serdes, ""),
     };
-    return await run(() => Promise.resolve(new RegistrySchemas(options))).catch((error) => {
+    const open = (cluster: ClusterClient) =>
+      Promise.resolve(new RegistrySchemas({ ...options, cluster }));
+    return await run(open).catch((error) => {
       if (!(error instanceof RegistryError)) throw error;
       throw new InputError(
         `cannot check the file's schemas: ${error.message.replace(/\.$/, "")}. This requires the ` +

@@ -1,5 +1,7 @@
 /** Serializes the records of an import with the registry's schemas, and translates their schema IDs. */
 import { LRUCache } from "lru-cache";
+import type { ClusterClient } from "../../client/cluster.ts";
+import { hasSchemaIds } from "../../client/record_files/import/topic_sample.ts";
 import {
   GUID_PREFIX_BYTES,
   type MarkedPayload,
@@ -59,6 +61,8 @@ export interface PartOptions {
 }
 
 export interface RegistrySchemasOptions {
+  /** The importing principal's client. */
+  readonly cluster: ClusterClient;
   readonly registry: Registry;
   readonly serdes: Serdes;
   readonly topic: string;
@@ -352,9 +356,12 @@ export class RegistrySchemas implements ImportSchemas {
 
   /**
    * Bytes that the file does not describe may be any binary data, so they are written unchanged. They are
-   * refused only if they are data of the topic's subject, and their ID would make consumers misread them.
+   * refused only if there is evidence that their ID would make consumers misread them.
    */
-  private async checkBytes({ mark, data }: MarkedPayload, { isKey, warn }: Part): Promise<void> {
+  private async checkBytes(
+    { mark, data }: MarkedPayload,
+    { isKey, topic, warn }: Part,
+  ): Promise<void> {
     const guessedIds = this.guessedIds[partName(isKey)];
     if (this.isRegistryUnreadable || guessedIds.size >= GUESSED_IDS_MAX) return;
     // Small big-endian integers look like the ID 0, which no schema has.
@@ -363,6 +370,10 @@ export class RegistrySchemas implements ImportSchemas {
     if (guessedIds.has(name)) return;
     guessedIds.add(name);
     try {
+      // Among many IDs, some binary data would match a schema by chance, so only the first counts.
+      if (topic !== undefined && guessedIds.size === 1) {
+        await this.checkOrigin({ mark, data }, isKey, topic);
+      }
       if (!await this.matcher.wouldBeMisread({ mark, data }, isKey)) return;
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
@@ -377,6 +388,23 @@ export class RegistrySchemas implements ImportSchemas {
           this.matcher.subjectOf(isKey)
         }. Create the file with "takhin export", ` +
         'which describes the schemas, or copy the schemas and their IDs with "takhin schema import".',
+    );
+  }
+
+  /** Refuses bytes from another cluster whose ID belongs to an unrelated topic in this one. */
+  private async checkOrigin(marked: MarkedPayload, isKey: boolean, source: string): Promise<void> {
+    const schema = await this.matcher.schemaOfOtherTopic(marked, isKey, source);
+    // Within one cluster, a topic can have the data of another, as a dead-letter topic does.
+    if (schema === null || await hasSchemaIds(this.options.cluster, source, isKey)) return;
+    throw new SchemaMismatchError(
+      `The ${
+        partName(isKey)
+      } from the topic ${source} has schema ID ${schema.id}, which belongs to ` +
+        `the subject ${schema.subject} in this cluster's registry, so consumers may misread it. ` +
+        `Create the file with "takhin export" and no --${
+          partName(isKey)
+        }-as, so that it describes ` +
+        "the schemas. To write the bytes unchanged, remove the topic from the file's records.",
     );
   }
 

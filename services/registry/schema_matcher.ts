@@ -5,6 +5,7 @@
 import { LRUCache } from "lru-cache";
 import type { SchemaContent } from "../../client/record_files/types.ts";
 import type { MarkedPayload, SchemaMark } from "../../client/schema_registry/wire_format.ts";
+import { bytesEqual } from "../../lib/bytes.ts";
 import { parseExactJson } from "../../lib/text/exact_json.ts";
 import { findByGuid, findById } from "./core/queries.ts";
 import type { StoredSchema } from "./core/state.ts";
@@ -19,6 +20,8 @@ const CACHED_MAX = 1_000;
 
 /** Data is tried against at most this many versions of a subject, because each has to be parsed. */
 const VERSIONS_TRIED_MAX = 100;
+
+const TOPIC_SUBJECT = /-(?:key|value)$/;
 
 /** What a file states about the schema of a key or value. */
 interface SchemaClaim {
@@ -137,6 +140,18 @@ export function readsAsExported(
   }
 }
 
+/** Decoding alone proves little, because Protobuf skips unknown fields. */
+function isExactEncoding({ parsed }: RegisteredSchema, data: Uint8Array): boolean {
+  const rendered = renderData(parsed, data);
+  if (rendered === null) return false;
+  try {
+    return bytesEqual(parsed.fromJson(rendered.json, { message: rendered.message }), data);
+  } catch (error) {
+    if (error instanceof SchemaDataError) return false;
+    throw error;
+  }
+}
+
 /** Serves one import. Its methods throw `RegistryError` if the registry cannot be read. */
 export class SchemaMatcher {
   private readonly cache = new LRUCache<string, Candidates>({ max: CACHED_MAX });
@@ -192,6 +207,26 @@ export class SchemaMatcher {
       return json !== null && json === asMarked;
     });
     return isDecoded && agreeing === null;
+  }
+
+  /**
+   * Returns the schema of the ID if the data is exactly its encoding, but only another topic uses it.
+   * A subject that is not named after a topic may serve any topic.
+   */
+  async schemaOfOtherTopic(
+    { mark, data }: MarkedPayload,
+    isKey: boolean,
+    sourceTopic: string,
+  ): Promise<RegisteredSchema | null> {
+    // A GUID means the same schema in every registry.
+    if (!("id" in mark)) return null;
+    const isExpected = await this.read(({ state }) =>
+      state.sortedVersions(this.subjectOf(isKey)).length > 0 ||
+      state.sortedVersions(subjectOfTopic(sourceTopic, isKey)).some(({ id }) => id === mark.id)
+    );
+    const schema = isExpected ? null : await this.serdes.schemaOf(mark, this.topic, isKey);
+    if (schema === null || !TOPIC_SUBJECT.test(schema.subject)) return null;
+    return isExactEncoding(schema, data) ? schema : null;
   }
 
   /** Another node may have registered a schema just before the import, so the first read catches up. */

@@ -16,7 +16,7 @@ import { type ImportProblem, ImportReport } from "./report.ts";
 import { type ImportTarget, requireSameTopic, TopicRules } from "./target.ts";
 import { ResumeError } from "./resume_token.ts";
 import { AgeLimit, SizeLimit } from "./retention.ts";
-import { topicPartitioner } from "./topic_partitioner.ts";
+import { topicPartitioner } from "./topic_sample.ts";
 import {
   ImportRefusedError,
   type ImportSchemas,
@@ -47,7 +47,7 @@ export interface ImportOptions {
   /** Parses the input, usually with `readRecordFile`. */
   readonly read: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
   /** Called at most once, for the first record that involves a schema. Null if bytes are written unchecked. */
-  readonly openSchemas: (() => Promise<ImportSchemas>) | null;
+  readonly openSchemas: ((cluster: ClusterClient) => Promise<ImportSchemas>) | null;
   /** Set if `ImportSchemas` must see every record, because the user chose a schema. */
   readonly serializesAll?: boolean;
   readonly dryRun?: boolean;
@@ -110,9 +110,18 @@ export class RecordImport {
   constructor(private readonly options: ImportOptions) {
     const { target, partition, resumeToken } = options;
     this.ledger = new ImportLedger(target, resumeToken);
-    this.placement = new Placement({ ...options, partitionCount: target.partitionCount });
-    if (this.placement.isAutomatic) return;
+    this.placement = new Placement({
+      ...options,
+      partitionCount: target.partitionCount,
+      onKeysMoved: (message) => this.report.warn("keysMoved", null, message),
+    });
+    if (this.choosesPartitioning) return;
     this.ledger.setPartitioning(partition ?? this.placement.partitioning);
+  }
+
+  /** A producer has its own partitioner, whatever the topic's keys follow. */
+  private get choosesPartitioning(): boolean {
+    return !this.options.isProducer && this.options.partition === undefined;
   }
 
   private get inspector(): ClusterClient {
@@ -268,7 +277,7 @@ export class RecordImport {
     items: AsyncIterable<ReadItem>,
   ): Promise<AsyncIterable<ReadItem>> {
     const { placement, ledger, report, options: { topic, target, clock } } = this;
-    if (!placement.isAutomatic) return items;
+    if (!this.choosesPartitioning) return items;
     const hasChoice = target.partitionCount > 1;
     return await lookAhead(items, {
       clock,
@@ -325,7 +334,7 @@ export class RecordImport {
     let partition: number;
     try {
       if (openSchemas !== null && (serializesAll || involvesSchema(source))) {
-        this.schemas ??= await openSchemas();
+        this.schemas ??= await openSchemas(this.options.cluster);
         const warn = (message: string) => report.warn("schema", line, message);
         serialized = await this.schemas.serialize(source, warn);
       }
@@ -394,7 +403,7 @@ export class RecordImport {
       const log = partitionName(topic, record.partition);
       rules.check(record, log, Math.round(clock.now()), compression);
       if (openSchemas !== null && (validation.key ?? validation.value) !== null) {
-        this.schemas ??= await openSchemas();
+        this.schemas ??= await openSchemas(this.options.cluster);
         await this.schemas.validate(record, validation);
       }
       return true;

@@ -11,7 +11,7 @@ import {
   ResumeError,
   type WatermarkRun,
 } from "./resume_token.ts";
-import { type Partitioning, PARTITIONINGS } from "./placement.ts";
+import { type Partitioning, partitioningName, PARTITIONINGS } from "./placement.ts";
 import type { FileContent, FileRecord, Position } from "../types.ts";
 
 /** The maximum number of separate runs of rejected records in a token. Each takes about 10 characters. */
@@ -104,7 +104,8 @@ export class ImportLedger {
   }
 
   private checksumOf(partitioning: Partitioning | number): number {
-    return checksum(`${this.watermarks.length} ${partitioning}`);
+    const name = typeof partitioning === "number" ? partitioning : partitioningName(partitioning);
+    return checksum(`${this.watermarks.length} ${name}`);
   }
 
   /** Undefined unless an earlier attempt wrote records, and the topic has the same partition count. */

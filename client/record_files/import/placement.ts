@@ -13,13 +13,31 @@ const KEYLESS_RUN_RECORDS = 1_000;
 
 const TRACKED_KEYS_MAX = 50_000;
 
-/**
- * Keep the file's partitions, discard them, or move the keys with a partitioner. Resume tokens contain
- * the checksum of this value as a string.
- */
-export type Partitioning = boolean | Partitioner;
+const PARTITIONER_NAMES: Readonly<Record<Partitioner, string>> = {
+  murmur2: "murmur2 (Java's partitioner)",
+  crc32: "CRC32 (librdkafka's partitioner)",
+  fnv1a: "FNV-1a (Sarama's partitioner)",
+};
 
-export const PARTITIONINGS: readonly Partitioning[] = [true, false, ...PARTITIONERS];
+/** Keep the file's partitions, discard them all, or move only the records with a key. */
+const RULES = ["keep", "discard", "move"] as const;
+
+export interface Partitioning {
+  readonly rule: typeof RULES[number];
+  /** Places the keys that do not keep a partition. */
+  readonly partitioner: Partitioner;
+}
+
+export const PARTITIONINGS: readonly Partitioning[] = RULES.flatMap((rule) =>
+  PARTITIONERS.map((partitioner) => ({ rule, partitioner }))
+);
+
+/** Resume tokens contain the checksum of this name, so it must not change. */
+export function partitioningName({ rule, partitioner }: Partitioning): string {
+  if (rule === "move") return partitioner;
+  const keeps = String(rule === "keep");
+  return partitioner === "murmur2" ? keeps : `${keeps} ${partitioner}`;
+}
 
 export interface PlacementOptions {
   readonly topic: string;
@@ -29,6 +47,8 @@ export interface PlacementOptions {
   /** Undefined leaves the choice to `choose`. */
   readonly keepPartitions?: boolean;
   readonly optionNames: OptionSpellings;
+  /** Called for the first key that leaves its partition, unless the user has asked for that. */
+  readonly onKeysMoved?: (message: string) => void;
 }
 
 /** A set of keys in bounded memory. Once it is full, it may contain any key. */
@@ -52,28 +72,35 @@ class KeySet {
 export class Placement {
   partitioning: Partitioning;
   private readonly sample = new KeyPlacements();
+  private hasKeys = false;
   private isFromTopic = false;
   /** The partition count of the file's source, as the file states it or as its keys reveal it. */
   private sourceCount: number | undefined;
   /** The partitioner that placed the file's keys, if they reveal it. */
   private sourcePartitioner: Partitioner | undefined;
-  /** Set if the keys move only because the first ones follow `sourcePartitioner`. */
+  /** The partitioner that placed the keys that the topic already has, if they prove it. */
+  private topicPartitioner: Partitioner | undefined;
+  /** Set if each key must confirm the choice, which was made from the first ones. */
   private verifiesKeys = false;
+  private hasMovedKeys = false;
   private readonly keysWithoutPartition = new KeySet();
   /** The keys whose partition in the file is not the one that they would get without it. */
   private readonly strayKeys = new KeySet();
 
   constructor(private readonly options: PlacementOptions) {
-    this.partitioning = options.keepPartitions ?? true;
+    const rule = options.keepPartitions === false ? "discard" : "keep";
+    this.partitioning = { rule, partitioner: "murmur2" };
   }
 
   /** Whether the user has left the partitioning to the import. */
-  get isAutomatic(): boolean {
+  private get isAutomatic(): boolean {
     return (this.options.partition ?? this.options.keepPartitions) === undefined;
   }
 
   /** Call it with the first records of the file. Returns true once it needs no more. */
   inspect({ key, partition, topic, partitionCount }: FileRecord): boolean {
+    this.hasKeys ||= key !== null;
+    if (!this.isAutomatic) return this.hasKeys;
     if (partition === undefined) return false;
     this.isFromTopic ||= topic !== undefined;
     this.sourceCount ??= partitionCount;
@@ -86,17 +113,22 @@ export class Placement {
   /** Sets `partitioning` from the inspected records, and from the keys that the topic already has. */
   async choose(topicPartitioner: () => Promise<Partitioner | undefined>): Promise<void> {
     const { sample, options: { partitionCount } } = this;
+    const existing = this.topicPartitioner = this.hasKeys ? await topicPartitioner() : undefined;
+    this.partitioning = { ...this.partitioning, partitioner: existing ?? "murmur2" };
     const hasSameCount = this.sourceCount === partitionCount;
     this.recognizeSource();
     const source = this.sourcePartitioner;
     // Without a topic or a partitioner, the partitions are what the file's author has asked for.
     if (source === undefined && !this.isFromTopic) return;
-    const existing = sample.isEmpty ? undefined : await topicPartitioner();
+    const mustMove = source !== undefined && !hasSameCount && this.sourceCount !== partitionCount;
+    const fits = !mustMove && sample.highestPartition < partitionCount;
     if (existing !== undefined && existing !== source) {
-      this.partitioning = existing;
-    } else if (source !== undefined && !hasSameCount && this.sourceCount !== partitionCount) {
-      this.partitioning = source;
-      this.verifiesKeys = existing === undefined;
+      // The topic's keys may be only test records, so they never override partitions that fit.
+      this.partitioning = { rule: fits ? "keep" : "move", partitioner: existing };
+      this.verifiesKeys = fits;
+    } else if (source !== undefined) {
+      this.partitioning = { rule: mustMove ? "move" : "keep", partitioner: source };
+      this.verifiesKeys = mustMove && existing === undefined;
     }
   }
 
@@ -115,30 +147,46 @@ export class Placement {
     this.sourcePartitioner = sample.matching(this.sourceCount);
   }
 
-  /** Continues as the import that is being resumed did. */
-  resume(partitioning: Partitioning): void {
-    this.verifiesKeys &&= partitioning === this.partitioning;
-    this.partitioning = partitioning;
+  /** Continues as the import that is being resumed did, unless the user now asks for another rule. */
+  resume(earlier: Partitioning): void {
+    if (!this.isAutomatic && earlier.rule !== this.partitioning.rule) return;
+    this.verifiesKeys &&= partitioningName(earlier) === partitioningName(this.partitioning);
+    this.partitioning = earlier;
   }
 
   /** `key` is the key as it is written. Throws `RejectedRecordError` and `ImportRefusedError`. */
   partitionOf(item: RecordItem, key: Uint8Array | null): number {
-    const { partitioning, options: { partition, partitionCount } } = this;
+    const { partitioning: { rule }, options: { partition, partitionCount } } = this;
     if (partition !== undefined) return partition;
-    const original = partitioning === false ? undefined : item.record.partition;
+    const original = rule === "discard" ? undefined : item.record.partition;
     if (original !== undefined && !this.isAutomatic) return this.requested(original);
     if (partitionCount === 1) return 0;
     if (key === null) {
       return (original ?? Math.floor((item.ordinal - 1) / KEYLESS_RUN_RECORDS)) % partitionCount;
     }
-    if (partitioning === false || !this.isAutomatic) return this.hashed("murmur2", key);
-    if (partitioning === true) return this.kept(item, key);
-    if (this.verifiesKeys) this.verify(item, key, partitioning);
-    return this.hashed(partitioning, key);
+    if (rule === "discard" || !this.isAutomatic) return this.hashed(key);
+    if (this.verifiesKeys) this.verify(item, key);
+    const chosen = rule === "keep" ? this.kept(item, key) : this.hashed(key);
+    if (chosen !== (original ?? chosen) && !this.hasMovedKeys) this.reportMovedKeys();
+    return chosen;
   }
 
-  private hashed(partitioner: Partitioner, key: Uint8Array): number {
-    return KEY_HASHES[partitioner](key) % this.options.partitionCount;
+  private hashed(key: Uint8Array): number {
+    return KEY_HASHES[this.partitioning.partitioner](key) % this.options.partitionCount;
+  }
+
+  private reportMovedKeys(): void {
+    const { partitioning: { partitioner }, options: { topic, onKeysMoved } } = this;
+    this.hasMovedKeys = true;
+    let basis = `which is assumed, because neither the file nor ${topic} shows one. If its ` +
+      "producers use another, their records will go to other partitions than the imported keys";
+    if (partitioner === this.sample.proven()) basis = "like the keys in the file";
+    if (partitioner === this.topicPartitioner) basis = `like the keys that ${topic} already has`;
+    onKeysMoved?.(
+      `Keys move to other partitions. They are placed with ${
+        PARTITIONER_NAMES[partitioner]
+      }, ${basis}.`,
+    );
   }
 
   private requested(partition: number): number {
@@ -154,13 +202,13 @@ export class Placement {
   private kept({ line, record }: RecordItem, key: Uint8Array): number {
     const { sourcePartitioner, options: { partitionCount, optionNames } } = this;
     const { partition, key: exportedKey } = record;
-    const hashed = this.hashed(sourcePartitioner ?? "murmur2", key);
+    const hashed = this.hashed(key);
     if (partition === hashed) return partition;
     // Another schema ID changes the bytes that producers hash.
     const isRewritten = key !== exportedKey && exportedKey instanceof Uint8Array &&
       !bytesEqual(key, exportedKey);
-    if (isRewritten && sourcePartitioner !== undefined) return hashed;
-    const discard = `partition all keys with murmur2 by using ${optionNames.discardPartitions}`;
+    if (isRewritten && (sourcePartitioner !== undefined || this.verifiesKeys)) return hashed;
+    const discard = `partition all records by key by using ${optionNames.discardPartitions}`;
     if (partition !== undefined && partition >= partitionCount) {
       const reason = `${this.missingPartition(partition)}, and the file does not show how its ` +
         `keys were partitioned. Add partitions to the topic, or ${discard}.`;
@@ -178,23 +226,36 @@ export class Placement {
     return partition ?? hashed;
   }
 
-  private verify({ line, record }: RecordItem, key: Uint8Array, partitioner: Partitioner): void {
+  private verify({ line, record }: RecordItem, key: Uint8Array): void {
     const { partition, partitionCount: statedCount } = record;
     if (partition === undefined || key.length === 0) return;
-    const { partitionCount, optionNames } = this.options;
+    const { topic, partitionCount, optionNames } = this.options;
+    const { rule, partitioner } = this.partitioning;
+    const name = PARTITIONER_NAMES[partitioner];
     const hash = KEY_HASHES[partitioner](record.key instanceof Uint8Array ? record.key : key);
+    const refusal = (problem: string, alternative: string) =>
+      new ImportRefusedError(
+        line,
+        `The key is in partition ${partition}, but ${problem}. Keep the file's partitions by using ` +
+          `${optionNames.keepPartitions}, or ${alternative} by using ${optionNames.discardPartitions}.`,
+        ["keepPartitions", "discardPartitions"],
+      );
+    if (rule === "keep") {
+      if (hash % partitionCount === partition) return;
+      throw refusal(
+        `the keys that ${topic} already has follow ${name}, which puts it in partition ` +
+          `${hash % partitionCount}`,
+        "follow the topic's keys",
+      );
+    }
     // The source may have gained partitions while its records were written.
     const matches = hash % this.sourceCount! === partition ||
       hash % (statedCount ?? partitionCount) === partition;
     if (matches) return;
-    throw new ImportRefusedError(
-      line,
-      `The key is in partition ${partition}, but the file's first keys follow ${partitioner} with ` +
-        `a partition count of ${this.sourceCount}, so its place among this topic's ` +
-        `${partitionCount} partitions is unknown. Keep the file's partitions by using ` +
-        `${optionNames.keepPartitions}, or partition all keys with murmur2 by using ` +
-        `${optionNames.discardPartitions}.`,
-      ["keepPartitions", "discardPartitions"],
+    throw refusal(
+      `the file's first keys follow ${name} with a partition count of ${this.sourceCount}, so its ` +
+        `place among this topic's ${partitionCount} partitions is unknown`,
+      "partition all records by key",
     );
   }
 }

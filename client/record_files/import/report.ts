@@ -15,7 +15,7 @@ export interface ImportProblem extends Position {
 }
 
 export interface ImportWarning {
-  readonly code: "file" | "schema" | "configsUnknown" | "untrackedRejections";
+  readonly code: "file" | "schema" | "configsUnknown" | "keysMoved" | "untrackedRejections";
   /** Null if the warning is not about one place in the file. */
   readonly line: number | null;
   readonly message: string;

@@ -76,6 +76,7 @@ function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
 
 async function openSchemas(
   serviceHost: ServiceHost,
+  cluster: ClusterClient,
   topic: string,
   { message, keyMessage }: ImportQuery,
   schema: RegisteredSchema | undefined,
@@ -84,6 +85,7 @@ async function openSchemas(
   const { sharedRegistry } = await import("../../registry/registry.ts");
   const { sharedSerdes } = await import("../../registry/serdes.ts");
   return new RegistrySchemas({
+    cluster,
     topic,
     registry: sharedRegistry(serviceHost),
     serdes: sharedSerdes(serviceHost),
@@ -129,7 +131,7 @@ export async function createImport(
       resumeToken,
       keepPartitions,
       read: (chunks) => readRecordFile(chunks, readOptions),
-      openSchemas: () => openSchemas(serviceHost, topic, query, schema),
+      openSchemas: () => openSchemas(serviceHost, cluster, topic, query, schema),
       serializesAll: schema !== undefined,
       optionNames: OPTION_NAMES,
       clock: serviceHost.clock,

@@ -6,7 +6,7 @@ import { fc } from "../../../lib/testing/fast_check.ts";
 import { scaled } from "../../../lib/testing/runs.ts";
 import { waitFor } from "../../../lib/testing/wait.ts";
 import { ErrorCode, type ErrorName, KafkaError } from "../../../protocol/errors.ts";
-import type { Produce } from "../../../protocol/messages/00_produce.ts";
+import { Produce } from "../../../protocol/messages/00_produce.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";
 import { deleteTopics } from "../../../client/admin/topics.ts";
 import { ClusterClient } from "../../../client/cluster.ts";
@@ -110,7 +110,9 @@ class Fixture implements AsyncDisposable {
     const sendToLeader = cluster.sendToLeader.bind(cluster);
     let requests = 0;
     cluster.sendToLeader = async (...args) => {
-      if (requests++ !== failAt) return await sendToLeader(...args);
+      if (args[2] as unknown !== Produce || requests++ !== failAt) {
+        return await sendToLeader(...args);
+      }
       if (isAppended) await sendToLeader(...args);
       throw new KafkaError(error);
     };

@@ -183,3 +183,43 @@ Deno.test("import: bytes without a description are refused only if the topic's s
     );
   }
 });
+
+for (const type of ["AVRO", "PROTOBUF"] as const) {
+  Deno.test(`import: ${type} bytes from another cluster are refused if their ID belongs to another topic`, async () => {
+    await using source = await RecordFilesFixture.start();
+    await using target = await RecordFilesFixture.start();
+    await source.register(orderSchema(type), "orders-value");
+    await target.register(sensorSchema(type), "sensors-value");
+    await produce(source, "orders", ORDER, "--schema", "orders-value");
+    const bytesOf = async (topic: string) => [
+      await source.output("export", topic, "--value-as", "base64"),
+      await source.output("consume", topic, "--json"),
+    ];
+    await produce(target, "orders", "a test record");
+    for (const file of await bytesOf("orders")) {
+      const { err } = await target.import("orders", file);
+      assertMatch(err, /^0 records written.*\n.*schema ID 1.*sensors-value.*takhin export/);
+      assertEquals((await target.upload("orders", file)).status, 409);
+    }
+    assertEquals((await target.read("orders")).length, 1);
+
+    // Within one cluster, even the copy of a copy has no subject that shows its schema.
+    for (const [from, to] of [["orders", "copy"], ["copy", "second"]]) {
+      await source.createTopic(to);
+      for (const file of await bytesOf(from)) assertEquals((await source.import(to, file)).code, 0);
+    }
+    assertEquals(await decoded(source, "second"), [`1 ${ORDER}`]);
+
+    // Some of these big-endian integers are valid data of the schema with ID 1.
+    const integers = ["ffffff", "069e1f", "000803"].map((hex) =>
+      JSON.stringify({
+        topic: "ids",
+        valueBase64: Uint8Array.fromHex(`0000000001${hex}`).toBase64(),
+      })
+    );
+    await target.createTopic("ids");
+    assertEquals((await target.import("ids", integers.join("\n"))).code, 0);
+    const [file] = await bytesOf("orders");
+    assertEquals((await target.import("ids", file.replace('"topic":"orders",', ""))).code, 0);
+  });
+}

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { AclOperation } from "../../../security/acl.ts";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
@@ -112,12 +113,12 @@ Deno.test("import: with only Write, the command accepts new data, and names the 
       "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
       'username="alice" password="alice-secret";',
   );
-  const importAsAlice = async (record: object) => {
+  const importAsAlice = async (record: object, topic = "t") => {
     await Deno.writeTextFile(file, JSON.stringify(record));
     const server = `127.0.0.1:${fixture.node.port}`;
     const { code, err } = await run(
       "import",
-      "t",
+      topic,
       file,
       "-b",
       server,
@@ -138,6 +139,11 @@ Deno.test("import: with only Write, the command accepts new data, and names the 
     await importAsAlice(exported),
     /^1 0 records.*Read permission on the topic _schemas/s,
   );
+  // The import cannot read this topic's keys to find their partitioner.
+  const topics = [{ name: "wide", numPartitions: 4, replicationFactor: 1 }];
+  await fixture.credentials.client.request(CreateTopics, { topics, timeoutMs: 10_000 });
+  await allow(fixture, "User:alice", AclOperation.WRITE, "wide");
+  for (const key of ["a", "b"]) assertMatch(await importAsAlice({ ...RECORD, key }, "wide"), /^0 /);
   await allow(fixture, "User:alice", AclOperation.DESCRIBE_CONFIGS);
   await allow(fixture, "User:alice", AclOperation.READ, "_schemas");
   for (const record of [old, exported]) {
