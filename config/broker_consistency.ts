@@ -8,7 +8,7 @@ import { ConfigError } from "./parse.ts";
 import { requireStoreSettings } from "./remote_store.ts";
 import { ROLE_LOCATIONS_KEY, roleLocations } from "./s3_role.ts";
 import { TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
-import { ROLES_CLAIM_KEY, ROLES_MAPPING_KEY } from "./token_roles.ts";
+import { ROLES_CLAIM_KEY, ROLES_MAPPING_KEY } from "./security/token_roles.ts";
 
 type Pair = readonly [smaller: BrokerNumberName, larger: BrokerNumberName];
 

@@ -2,8 +2,8 @@
 import { apiKeyNameOf } from "../config/api_keys.ts";
 import { BrokerConfig, brokerConfigKey } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
-import { isSecurityKey } from "../config/security_keys.ts";
-import { checkSecuritySettings } from "../config/security_rules.ts";
+import { isSecurityKey } from "../config/security/keys.ts";
+import { checkSecuritySettings } from "../config/security/rules.ts";
 import { silentLog } from "../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../broker/network/listeners.ts";
 import { READ_AT_START } from "../config/startup_keys.ts";

@@ -2,7 +2,7 @@
 import { warnOfCleartextCredentials } from "../broker/authentication/cleartext_listeners.ts";
 import { warnOfOpenController } from "../broker/authentication/open_controller.ts";
 import { saslModule } from "../broker/authentication/listener_mechanisms.ts";
-import { hasSasl } from "../config/security_protocols.ts";
+import { hasSasl } from "../config/security/protocols.ts";
 import { requireKeyForNewTopics } from "../cluster/controller/topic_encryption.ts";
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";

@@ -1,7 +1,7 @@
 /** Warns of listeners on which reusable credentials cross the network unencrypted. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../network/listeners.ts";
 

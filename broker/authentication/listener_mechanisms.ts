@@ -2,8 +2,8 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { PRINCIPAL_CLAIM_KEY, ROLES_CLAIM_KEY } from "../../config/token_roles.ts";
-import { hasSasl } from "../../config/security_protocols.ts";
+import { PRINCIPAL_CLAIM_KEY, ROLES_CLAIM_KEY } from "../../config/security/token_roles.ts";
+import { hasSasl } from "../../config/security/protocols.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { LazyModule } from "../../lib/os/lazy_module.ts";
 import type { HttpMechanisms } from "../../security/direct_authenticator.ts";

@@ -1,6 +1,6 @@
 /** TLS for one listener, which can authenticate clients by certificate. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import { hasSasl } from "../../config/security_protocols.ts";
+import { hasSasl } from "../../config/security/protocols.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Socket } from "../../lib/net/sockets.ts";

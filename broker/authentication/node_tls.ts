@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { hasTls } from "../../config/security_protocols.ts";
+import { hasTls } from "../../config/security/protocols.ts";
 import type { Timer } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { TlsSettings } from "../../lib/tls/tls_settings.ts";

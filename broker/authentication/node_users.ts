@@ -4,7 +4,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import { hasSasl } from "../../config/security_protocols.ts";
+import { hasSasl } from "../../config/security/protocols.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerKind } from "../../peers/peer_health.ts";
 import { jaasModule } from "../../security/sasl/jaas_modules.ts";

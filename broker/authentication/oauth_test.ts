@@ -3,7 +3,7 @@ import {
   STRIMZI_LOGIN,
   STRIMZI_VALIDATOR,
   UNSECURED_VALIDATOR,
-} from "../../config/sasl_classes.ts";
+} from "../../config/security/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { systemClock } from "../../lib/async/clock.ts";

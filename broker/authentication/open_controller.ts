@@ -1,7 +1,7 @@
 /** Warns of a controller listener through which a client can bypass the brokers' authentication. */
 import { AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { superUsers } from "../../config/super_users.ts";
+import { superUsers } from "../../config/security/super_users.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenerRequiresLogin, type ListenerSpec } from "../network/listeners.ts";
 

@@ -1,7 +1,7 @@
 /** Queries the TLS files of every registered node, to decide whether this node can switch to new ones (ADR 15). */
 import { quorumVoters } from "../../config/quorum_voters.ts";
 import type { ServerAddress } from "../../config/parse.ts";
-import { hasTls } from "../../config/security_protocols.ts";
+import { hasTls } from "../../config/security/protocols.ts";
 import type { TlsClientSettings } from "../../lib/tls/tls_settings.ts";
 import type { ClientConnection } from "../../peers/connection.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";

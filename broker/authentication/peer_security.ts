@@ -8,7 +8,7 @@ import { ListenerConfig } from "../../config/listener_config.ts";
 import { membershipOf } from "../../config/membership.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { messageOf } from "../../lib/error_message.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";

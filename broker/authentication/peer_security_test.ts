@@ -13,7 +13,7 @@ import { ClientConnection } from "../../peers/connection.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
-import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/sasl_classes.ts";
+import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/security/sasl_classes.ts";
 import {
   EXPECTED_CLAIMS,
   IdentityProvider,

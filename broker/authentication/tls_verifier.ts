@@ -1,7 +1,7 @@
 /** Determines the roles of each listener's keystore and truststore, and verifies them for those roles. */
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import { decodePemCertificates } from "../../lib/tls/tls_certificate.ts";
 import { defaultAuthorities } from "../../lib/tls/tls_default_cas.ts";
 import type { TlsClientSettings, TlsSettings } from "../../lib/tls/tls_settings.ts";

@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { KeyScope } from "../../config/define.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import { HTTP_LISTENER, httpsListeners } from "../network/https_listeners.ts";
 import { isMultiNode } from "../authentication/peer_security.ts";
 import { type ListenerSpec, peerListeners } from "../network/listeners.ts";

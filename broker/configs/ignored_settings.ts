@@ -12,9 +12,9 @@ import {
   supportsPrefix,
 } from "../../config/listener_keys.ts";
 import { listOf } from "../../config/parse.ts";
-import { isSecurityKey, isSecuritySetting } from "../../config/security_keys.ts";
-import { appliesTo } from "../../config/security_rules.ts";
-import { superUsers } from "../../config/super_users.ts";
+import { isSecurityKey, isSecuritySetting } from "../../config/security/keys.ts";
+import { appliesTo } from "../../config/security/rules.ts";
+import { superUsers } from "../../config/security/super_users.ts";
 import { canonicalAddress } from "../../lib/net/ip_address.ts";
 import { HTTP_LISTENER } from "../network/https_listeners.ts";
 import type { Endpoint } from "./endpoints.ts";

@@ -3,9 +3,9 @@ import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/
 import { UNUSED } from "../../config/define.ts";
 import { type NodeSettings, nodeSettings } from "../../config/node_settings.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { isSecuritySetting } from "../../config/security_keys.ts";
-import { checkSecuritySettings } from "../../config/security_rules.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { isSecuritySetting } from "../../config/security/keys.ts";
+import { checkSecuritySettings } from "../../config/security/rules.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import { interBrokerListener, type ListenerSpec, listenerSpecs } from "../network/listeners.ts";
 import { endpointsOf } from "./endpoints.ts";
 import { IgnoredSettings } from "./ignored_settings.ts";

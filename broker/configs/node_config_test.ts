@@ -1,7 +1,7 @@
 /** The invalid security settings with which a node does not start. The checks bind no port. */
 import { generateKeyPairSync } from "node:crypto";
 import { ConfigError } from "../../config/parse.ts";
-import { PRINCIPAL_CLAIM_KEY } from "../../config/token_roles.ts";
+import { PRINCIPAL_CLAIM_KEY } from "../../config/security/token_roles.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { authority, certificate } from "../../lib/testing/certificates.ts";
 import { checkStart } from "../../server/start_broker.ts";

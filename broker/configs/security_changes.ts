@@ -5,7 +5,7 @@ import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { isMirrorKey } from "../../config/mirror/keys.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { isSecuritySetting } from "../../config/security_keys.ts";
+import { isSecuritySetting } from "../../config/security/keys.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";

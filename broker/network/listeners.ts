@@ -6,7 +6,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { quorumVoters } from "../../config/quorum_voters.ts";
-import { requiresLogin, SECURITY_PROTOCOLS } from "../../config/security_protocols.ts";
+import { requiresLogin, SECURITY_PROTOCOLS } from "../../config/security/protocols.ts";
 import type { ListenerRole } from "../../protocol/schema/schema.ts";
 
 /** The configuration of one listener. */

@@ -12,7 +12,7 @@ import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import type { Client } from "./client.ts";
 import { CloseConnectionError, type Connection } from "./connection.ts";
 import type { ConnectionLimits } from "./connection_limits.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import type { ListenerSpec } from "./listeners.ts";
 import { UnauthenticatedConnections } from "./unauthenticated.ts";
 

@@ -3,7 +3,7 @@
  * and drains them at shutdown.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
 import { aboutEvery } from "../../lib/async/periodic.ts";
 import { messageOf } from "../../lib/error_message.ts";

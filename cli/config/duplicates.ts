@@ -1,7 +1,7 @@
 /** Keys that occur twice in one file. As in Kafka the last value applies, which can drop a restriction. */
 import { LISTENER_PREFIX } from "../../config/listener_keys.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
-import { mentionsSecureProtocol } from "../../config/security_keys.ts";
+import { mentionsSecureProtocol } from "../../config/security/keys.ts";
 import type { ConfigFile } from "./file.ts";
 
 type DowngradeCheck = (earlier: string, later: string) => boolean;

@@ -1,7 +1,7 @@
 /** The configuration file as a source of a node's configuration. */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { isUnknownSecurityKey } from "../../config/security_keys.ts";
+import { isUnknownSecurityKey } from "../../config/security/keys.ts";
 import { checkDuplicates } from "./duplicates.ts";
 import { readConfigFile } from "./file.ts";
 import { suggestion } from "./keys.ts";

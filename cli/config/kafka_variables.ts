@@ -6,7 +6,7 @@
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { isSecuritySetting, mentionsSecureProtocol } from "../../config/security_keys.ts";
+import { isSecuritySetting, mentionsSecureProtocol } from "../../config/security/keys.ts";
 import { decodeVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
 import { ENVIRONMENT_PREFIX, environmentName } from "./keys.ts";
 

@@ -8,7 +8,7 @@ import {
   STRIMZI_OVER_PLAIN,
   STRIMZI_VALIDATOR,
   UNSECURED_VALIDATOR,
-} from "../../config/sasl_classes.ts";
+} from "../../config/security/sasl_classes.ts";
 import { run } from "../testing/run.ts";
 
 const HANDLER = "sasl.server.callback.handler.class";

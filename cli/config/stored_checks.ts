@@ -15,7 +15,7 @@ import { AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
 import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { nodeSettings } from "../../config/node_settings.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { isSecurityKey } from "../../config/security_keys.ts";
+import { isSecurityKey } from "../../config/security/keys.ts";
 import { messageOf } from "../../lib/error_message.ts";
 import { errorCodeOf, joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { applyStoredConfigs } from "../../server/dynamic_configs.ts";

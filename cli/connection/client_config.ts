@@ -6,7 +6,7 @@ import { parseAddress } from "../../client/address.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { CLIENT_SECURITY_KEYS, mentionsSecureProtocol } from "../../config/security_keys.ts";
+import { CLIENT_SECURITY_KEYS, mentionsSecureProtocol } from "../../config/security/keys.ts";
 import { type CompressionId, compressionId } from "../../protocol/records/compression/codecs.ts";
 import { closestMatch } from "../../lib/text/spelling.ts";
 import { checkDuplicates } from "../config/duplicates.ts";

@@ -2,7 +2,7 @@
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { checkSecuritySettings } from "../../config/security_rules.ts";
+import { checkSecuritySettings } from "../../config/security/rules.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";

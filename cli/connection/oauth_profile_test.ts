@@ -1,4 +1,4 @@
-import { STRIMZI_LOGIN } from "../../config/sasl_classes.ts";
+import { STRIMZI_LOGIN } from "../../config/security/sasl_classes.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";

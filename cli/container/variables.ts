@@ -1,6 +1,6 @@
 /** Maps `KAFKA_*` and `KAFKA_CFG_*` variables to config keys, as Kafka's images do. */
 import { brokerConfigKey } from "../../config/broker_config.ts";
-import { isSecuritySetting, isUnknownSecurityKey } from "../../config/security_keys.ts";
+import { isSecuritySetting, isUnknownSecurityKey } from "../../config/security/keys.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
 import { keyOfVariable } from "../config/environment.ts";
 import { isKafkaKey, isKafkaVariable, toTakhinName } from "../config/kafka_variables.ts";

@@ -1,7 +1,7 @@
 /** A profile: Kafka client properties, and the URL and credentials of the cluster's HTTP API. */
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { CLIENT_SECURITY_KEYS } from "../../config/security_keys.ts";
+import { CLIENT_SECURITY_KEYS } from "../../config/security/keys.ts";
 import { isWorldReadable } from "../../lib/fs/file_permissions.ts";
 import { closestMatch } from "../../lib/text/spelling.ts";
 import { type ConfigFile, entryLocation, readConfigFile } from "../config/file.ts";

@@ -1,5 +1,5 @@
 /** Detects a restored cluster to which no SCRAM client could authenticate. */
-import { hasSasl } from "../../config/security_protocols.ts";
+import { hasSasl } from "../../config/security/protocols.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import type { Settings } from "./restored_settings.ts";
 

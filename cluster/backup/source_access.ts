@@ -1,6 +1,6 @@
 /** Whether the source of a backup kept anonymous clients out, which its copies must do too. */
 import { AUTHORIZER_KEY } from "../../config/broker/authorizer.ts";
-import { requiresLogin } from "../../config/security_protocols.ts";
+import { requiresLogin } from "../../config/security/protocols.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { restoreNoteRecord, restoreNotesOf, type Settings } from "./restored_settings.ts";

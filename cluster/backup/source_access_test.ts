@@ -1,4 +1,4 @@
-import { SECURITY_PROTOCOLS } from "../../config/security_protocols.ts";
+import { SECURITY_PROTOCOLS } from "../../config/security/protocols.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Settings } from "./restored_settings.ts";
 import { authenticatesClients } from "./source_access.ts";

@@ -1,6 +1,6 @@
 /** Controller operations for CreateAcls (30) and DeleteAcls (31). */
 import { apiKeyConfig, storedKeyPrincipal } from "../../config/api_keys.ts";
-import { brokerSuperUsers } from "../../config/super_users.ts";
+import { brokerSuperUsers } from "../../config/security/super_users.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/steps.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";

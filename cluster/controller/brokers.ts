@@ -28,7 +28,7 @@ import {
   type PartitionImage,
 } from "../image/metadata_image.ts";
 import { CORDONED_LOG_DIRS } from "./configs.ts";
-import { grownMinIsrRecords } from "./default_min_isr.ts";
+import { grownMinIsrRecords } from "./min_isr/default.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
 import { isReservedDirectory, LOST_DIRECTORY } from "../directory_ids.ts";
 import { offlineDirectoryRecords } from "./offline_directories.ts";

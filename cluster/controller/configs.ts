@@ -31,7 +31,7 @@ import {
 } from "./operation.ts";
 import { checkMirrorConfig, checkReadOnlyTopic } from "./imported_topics.ts";
 import { internalConfigValue, usedIdsChangeRecord } from "./internal_topics.ts";
-import { minIsrChangeRecords } from "./min_isr_change.ts";
+import { minIsrChangeRecords } from "./min_isr/change.ts";
 import { checkDefaultPolicy, checkInternalTiering, isRetainedIfOmitted } from "./topic_tiering.ts";
 
 /** An operation on one config key. */

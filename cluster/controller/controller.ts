@@ -32,7 +32,7 @@ import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
 import { migrationOf } from "../mixed/migration.ts";
 import type { MayLead } from "../partition_change.ts";
 import { activationRecords } from "./bootstrap.ts";
-import { initialMinIsr } from "./default_min_isr.ts";
+import { initialMinIsr } from "./min_isr/default.ts";
 import { type HeartbeatReply, processHeartbeat, registerBroker } from "./brokers.ts";
 import {
   type ControllerContext,

@@ -20,7 +20,7 @@ import {
   DEFAULT_JWT_VALIDATOR,
   JWT_RETRIEVERS,
   JWT_VALIDATORS,
-} from "../sasl_classes.ts";
+} from "../security/sasl_classes.ts";
 
 const USE_CLIENT_SECRET =
   "remove the key, and use a client ID and secret, or a file: token endpoint";

@@ -21,7 +21,7 @@ import {
   LOGIN_HANDLERS,
   SERVER_HANDLERS,
   STRIMZI_OVER_PLAIN,
-} from "../sasl_classes.ts";
+} from "../security/sasl_classes.ts";
 
 const USE_JAAS = "it would not provide the credentials. Remove the key, and set them in " +
   "sasl.jaas.config";

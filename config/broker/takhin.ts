@@ -4,7 +4,7 @@ import { boolean, type ConfigKeys, int, list, long, string } from "../define.ts"
 import { maskFieldsProblem } from "../mask_fields.ts";
 import { listOf } from "../parse.ts";
 import { LATEST_RELEASE, RELEASE_LEVELS, RELEASE_NAMES } from "../releases.ts";
-import { rolesMappingProblem } from "../token_roles.ts";
+import { rolesMappingProblem } from "../security/token_roles.ts";
 
 /** Matches `[http[s]://]host:port`, with brackets around an IPv6 address, or an empty string. */
 const HTTP_ADDRESS = /^(?:(?:https?:\/\/)?(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5})?$/;

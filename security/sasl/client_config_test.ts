@@ -1,7 +1,7 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/sasl_classes.ts";
+import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../config/security/sasl_classes.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";

@@ -1,6 +1,6 @@
 /** Finds the JAAS login module of a mechanism, in `sasl.jaas.config` or in the JAAS file. */
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import { LOGIN_MODULES } from "../../config/sasl_classes.ts";
+import { LOGIN_MODULES } from "../../config/security/sasl_classes.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { type JaasModule, parseJaasFile, parseJaasModule } from "../jaas_config.ts";
 import { decodeTextLeniently } from "../../lib/text/text_encoding.ts";

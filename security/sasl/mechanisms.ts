@@ -1,7 +1,7 @@
 /** Builds the SASL mechanisms of a listener from its configuration. */
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
+import { SERVER_HANDLERS } from "../../config/security/sasl_classes.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { SaslMechanism } from "../sasl_server_authenticator.ts";

@@ -12,8 +12,8 @@ import {
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
-import { superUsers } from "../../config/super_users.ts";
-import { hasSasl, hasTls } from "../../config/security_protocols.ts";
+import { superUsers } from "../../config/security/super_users.ts";
+import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import type { Random } from "../../lib/random.ts";
 
 export const CONTROLLER_LISTENER = "CONTROLLER";

@@ -284,7 +284,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     protects: [
       "docs/security/oauth.md",
       "docs/security/sso.md",
-      "config/token_roles.ts",
+      "config/security/token_roles.ts",
       "server/http/",
       "services/console/web/data/",
       "tests/compat/sso/",

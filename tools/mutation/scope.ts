@@ -51,7 +51,7 @@ export const SCOPE: Readonly<Record<string, string>> = {
   "storage/producer": "producer_checks producer_state",
   // Elect.
   "cluster/controller": `acls alter_partition broker_heartbeat_manager brokers delete_topics
-    min_isr_change offline_directories partition_updates partitions periodic_elections`,
+    min_isr/change offline_directories partition_updates partitions periodic_elections`,
   "raft": "election_store quorum_driver",
   "raft/consensus": "fetcher followers leadership log_divergence quorum voting",
   "raft/membership": "voter_changes",

@@ -8,7 +8,7 @@ import { Findings } from "../../../client/mirror/check/findings.ts";
 import { METADATA_VERSION, unsupportedLevel } from "../../../cluster/features.ts";
 import { BrokerConfig, brokerConfigKey } from "../../../config/broker_config.ts";
 import { addressOf } from "../../../config/parse.ts";
-import { isSecurityKey } from "../../../config/security_keys.ts";
+import { isSecurityKey } from "../../../config/security/keys.ts";
 import { READ_AT_START, STARTUP_ONLY_KEYS } from "../../../config/startup_keys.ts";
 import { findAssignor } from "../../../coordinator/group/consumer/assignors/mod.ts";
 import { HTTP_SERVICES } from "../../../server/service_process/services.ts";

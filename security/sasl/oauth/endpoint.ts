@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
-import { checkSecuritySettings } from "../../../config/security_rules.ts";
+import { checkSecuritySettings } from "../../../config/security/rules.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import { type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
 import type { TlsClientSettings } from "../../../lib/tls/tls_client.ts";

@@ -1,6 +1,6 @@
 /** Selects and configures how a client obtains its OAUTHBEARER token. */
 import type { ListenerConfig } from "../../../config/listener_config.ts";
-import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../../config/sasl_classes.ts";
+import { STRIMZI_LOGIN, TOKEN_ENDPOINT_LOGINS } from "../../../config/security/sasl_classes.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import type { SaslCredentials } from "../client_authentication.ts";

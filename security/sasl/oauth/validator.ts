@@ -4,7 +4,7 @@ import {
   DEFAULT_JWT_VALIDATOR,
   STRIMZI_VALIDATOR,
   UNSECURED_VALIDATOR,
-} from "../../../config/sasl_classes.ts";
+} from "../../../config/security/sasl_classes.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import type { Claims } from "../../../lib/crypto/jwt.ts";

@@ -2,7 +2,7 @@ import { pathToFileURL } from "node:url";
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
-import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
+import { STRIMZI_VALIDATOR } from "../../../config/security/sasl_classes.ts";
 import { assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { parseJwks } from "../../../lib/crypto/jwt.ts";

@@ -5,7 +5,11 @@
 import { LRUCache } from "lru-cache";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import { highestRole, ROLES_CLAIM_KEY, ROLES_MAPPING_KEY } from "../../../config/token_roles.ts";
+import {
+  highestRole,
+  ROLES_CLAIM_KEY,
+  ROLES_MAPPING_KEY,
+} from "../../../config/security/token_roles.ts";
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { claimAt } from "../../../lib/crypto/jwt.ts";
 import type { Random } from "../../../lib/random.ts";

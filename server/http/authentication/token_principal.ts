@@ -1,6 +1,6 @@
 /** The principal of an OAuth token over HTTP (ADR 79). */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
-import { PRINCIPAL_CLAIM_KEY } from "../../../config/token_roles.ts";
+import { PRINCIPAL_CLAIM_KEY } from "../../../config/security/token_roles.ts";
 import { type Principal, userNamed } from "../../../security/principal.ts";
 import {
   type AuthenticatedIdentity,

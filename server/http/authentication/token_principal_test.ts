@@ -1,4 +1,4 @@
-import { STRIMZI_VALIDATOR } from "../../../config/sasl_classes.ts";
+import { STRIMZI_VALIDATOR } from "../../../config/security/sasl_classes.ts";
 import { ConfigError } from "../../../config/parse.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";

@@ -1,8 +1,8 @@
-import { STRIMZI_VALIDATOR, UNSECURED_VALIDATOR } from "../../../config/sasl_classes.ts";
+import { STRIMZI_VALIDATOR, UNSECURED_VALIDATOR } from "../../../config/security/sasl_classes.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { ConfigError } from "../../../config/parse.ts";
-import { isUnknownSecurityKey } from "../../../config/security_keys.ts";
+import { isUnknownSecurityKey } from "../../../config/security/keys.ts";
 import { unsecuredToken } from "../../../security/sasl/token_source.ts";
 import {
   EXPECTED_CLAIMS,

@@ -43,7 +43,7 @@ import {
   SHARED_ACLS,
 } from "../../../config/mirror/model.ts";
 import { sourceOwnedSelector, topicSelector } from "../../../config/mirror/topic_selection.ts";
-import { brokerSuperUsers } from "../../../config/super_users.ts";
+import { brokerSuperUsers } from "../../../config/security/super_users.ts";
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { isCopiedAcl, NO_AUTHORIZER } from "../../../security/mirrored_acls.ts";

@@ -1,5 +1,5 @@
 /** Mirrors a Kafka listener that requires SASL extensions, with a client secret that needs URL encoding. */
-import { TOKEN_ENDPOINT_LOGINS } from "../../../config/sasl_classes.ts";
+import { TOKEN_ENDPOINT_LOGINS } from "../../../config/security/sasl_classes.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { unsecuredToken } from "../../../security/sasl/token_source.ts";

@@ -2,7 +2,7 @@
 import { ROLES } from "../../../services/host.ts";
 import { run } from "../../../cli/testing/run.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { UNSECURED_VALIDATOR } from "../../../config/sasl_classes.ts";
+import { UNSECURED_VALIDATOR } from "../../../config/security/sasl_classes.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { unsecuredToken } from "../../../security/sasl/token_source.ts";
 import { startNode } from "../../../server/start_node.ts";

@@ -1,7 +1,7 @@
 /** `config check` accepts the security guide of 0.4.0, and names the key of each later refusal. */
 import { run } from "../../../cli/testing/run.ts";
 import { ConfigError } from "../../../config/parse.ts";
-import { UNSECURED_VALIDATOR } from "../../../config/sasl_classes.ts";
+import { UNSECURED_VALIDATOR } from "../../../config/security/sasl_classes.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { IdentityProvider, jwksOf } from "../../../security/testing/identity_provider.ts";
 import { Credentials } from "../../support/credentials.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../../client/admin/acls.ts";
 import { nullOn } from "../../../../client/admin/requests.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
-import { brokerSuperUsers } from "../../../../config/super_users.ts";
+import { brokerSuperUsers } from "../../../../config/security/super_users.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import {
   AccessChangeQuery,

@@ -1,7 +1,7 @@
 /** Enforces the security rules that keys declare (`ifIgnored` in `define.ts`). */
-import { BROKER_CONFIGS, type BrokerConfigName } from "./broker/mod.ts";
-import type { KeyScope } from "./define.ts";
-import type { ListenerConfig } from "./listener_config.ts";
+import { BROKER_CONFIGS, type BrokerConfigName } from "../broker/mod.ts";
+import type { KeyScope } from "../define.ts";
+import type { ListenerConfig } from "../listener_config.ts";
 
 /** TLS keys apply only to connections with TLS, and SASL keys only to those with SASL. */
 export function appliesTo(name: string, { usesTls, mechanism }: KeyScope): boolean {

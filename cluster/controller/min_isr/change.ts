@@ -6,18 +6,18 @@
  * candidate. Replay must match Kafka's, so the same batch clears the ELR and then restores it for
  * partitions that still cannot commit.
  */
-import { numberOf } from "../../config/parse.ts";
-import type { Steps } from "../../lib/async/steps.ts";
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { isElrEnabled, partitionRecordVersion } from "../features.ts";
+import { numberOf } from "../../../config/parse.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
+import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { isElrEnabled, partitionRecordVersion } from "../../features.ts";
 import {
   ConfigResourceType,
   configsOf,
   NO_LEADER,
   type PartitionImage,
-} from "../image/metadata_image.ts";
-import type { ControllerContext } from "./operation.ts";
-import { minIsrOf, resolveTopicConfig } from "./topic_config_values.ts";
+} from "../../image/metadata_image.ts";
+import type { ControllerContext } from "../operation.ts";
+import { minIsrOf, resolveTopicConfig } from "../topic_config_values.ts";
 
 const MIN_ISR = "min.insync.replicas";
 

@@ -1,5 +1,5 @@
 /** The defaults that depend on the size of the cluster (ADR 88). */
-import type { BrokerConfigName } from "./broker/mod.ts";
+import type { BrokerConfigName } from "./mod.ts";
 
 type Defaults = { readonly [Name in BrokerConfigName]?: string };
 

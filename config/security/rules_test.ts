@@ -1,7 +1,7 @@
-import { assertEquals } from "../lib/testing/assert.ts";
-import { BROKER_CONFIGS } from "./broker/mod.ts";
-import type { ConfigKey } from "./define.ts";
-import { TOPIC_CONFIGS } from "./topic/topic_configs.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { BROKER_CONFIGS } from "../broker/mod.ts";
+import type { ConfigKey } from "../define.ts";
+import { TOPIC_CONFIGS } from "../topic/topic_configs.ts";
 
 Deno.test("every unused key is declared as harmless or as security relevant", () => {
   const keys: [string, ConfigKey][] = [

@@ -1,8 +1,8 @@
-import { BrokerConfig } from "../../config/broker_config.ts";
-import { assertEquals } from "../../lib/testing/assert.ts";
-import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import { TestController } from "../testing/test_controller.ts";
-import { initialMinIsr } from "./default_min_isr.ts";
+import { BrokerConfig } from "../../../config/broker_config.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ConfigResourceType, configsOf } from "../../image/metadata_image.ts";
+import { TestController } from "../../testing/test_controller.ts";
+import { initialMinIsr } from "./default.ts";
 
 const MIN_ISR = "min.insync.replicas";
 const THREE_VOTERS = { "controller.quorum.voters": "1@a:9093,2@b:9093,3@c:9093" };

@@ -1,5 +1,5 @@
 /** The claims of a token that apply only to HTTP, and the mapping from claim values to roles. */
-import { type Role, ROLES } from "./api_keys.ts";
+import { type Role, ROLES } from "../api_keys.ts";
 
 export const PRINCIPAL_CLAIM_KEY = "takhin.http.principal.claim";
 export const ROLES_CLAIM_KEY = "takhin.http.roles.claim";

@@ -1,7 +1,7 @@
 /** Recognizes the keys that concern authentication, authorization or encryption, even misspelled. */
-import { closestMatch } from "../lib/text/spelling.ts";
-import { BROKER_CONFIGS } from "./broker/mod.ts";
-import { brokerConfigKey } from "./broker_config.ts";
+import { closestMatch } from "../../lib/text/spelling.ts";
+import { BROKER_CONFIGS } from "../broker/mod.ts";
+import { brokerConfigKey } from "../broker_config.ts";
 
 /** Words that mark a key of Kafka, Takhin or a vendor's plugin as a security setting. */
 const SECURITY_WORD = new RegExp(

@@ -2,12 +2,12 @@
  * Chooses the `min.insync.replicas` that a new cluster stores (ADR 88). A controller may not know
  * how many brokers will join, so it decides again when the third one registers.
  */
-import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../config/cluster_defaults.ts";
-import type { BrokerConfig } from "../../config/broker_config.ts";
-import { findInternalTopic } from "../../config/internal_topics.ts";
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { ConfigResourceType } from "../image/metadata_image.ts";
-import type { ControllerContext } from "./operation.ts";
+import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../../config/broker/cluster_defaults.ts";
+import type { BrokerConfig } from "../../../config/broker_config.ts";
+import { findInternalTopic } from "../../../config/internal_topics.ts";
+import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
+import { ConfigResourceType } from "../../image/metadata_image.ts";
+import type { ControllerContext } from "../operation.ts";
 
 const MIN_ISR = "min.insync.replicas";
 const FACTOR = "default.replication.factor";

@@ -1,5 +1,5 @@
 /** The principals that bypass ACL checks. */
-import type { BrokerConfig } from "./broker_config.ts";
+import type { BrokerConfig } from "../broker_config.ts";
 
 /** Semicolons separate them, because a certificate's subject contains commas. */
 export function superUsers(config: BrokerConfig): string[] {

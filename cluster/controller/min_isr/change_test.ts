@@ -1,11 +1,11 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
-import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
-import { ConfigResourceType, NO_LEADER, recoveryCandidates } from "../image/metadata_image.ts";
-import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
-import { alterPartition } from "./alter_partition.ts";
-import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
-import { RECORDS_PER_REQUEST_MAX } from "./operation.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { AlterPartitionRequest } from "../../../protocol/messages/56_alter_partition.ts";
+import { ConfigResourceType, NO_LEADER, recoveryCandidates } from "../../image/metadata_image.ts";
+import { idOf, requestOf, TestController } from "../../testing/test_controller.ts";
+import { alterPartition } from "../alter_partition.ts";
+import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "../configs.ts";
+import { RECORDS_PER_REQUEST_MAX } from "../operation.ts";
 
 const MIN_ISR = "min.insync.replicas";
 const CLUSTER: ConfigResource = { type: ConfigResourceType.BROKER, name: "" };
