@@ -22,7 +22,7 @@ export function warnOfOpenController(
   if (!isBrokerSecured || !hasFullAccess) return;
   for (const { name } of open) {
     logger.warn(
-      "any client that reaches the controller listener can create users without a login",
+      "any client that reaches the controller listener can create users without authentication",
       {
         listener: name,
         remedy: "map it to SASL_SSL, or to SSL with client certificates, in " +

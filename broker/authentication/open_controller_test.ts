@@ -5,7 +5,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { listenerSpecs } from "../network/listeners.ts";
 import { warnOfOpenController } from "./open_controller.ts";
 
-Deno.test("warnOfOpenController() warns only if the controller listener bypasses a login", () => {
+Deno.test("warnOfOpenController() warns only if the controller listener bypasses authentication", () => {
   const authorized = { [AUTHORIZER_KEY]: AUTHORIZER };
   const cases: [client: string, controller: string, configs: object, warnings: number][] = [
     ["SASL_SSL", "PLAINTEXT", {}, 1],

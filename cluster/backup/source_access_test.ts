@@ -3,7 +3,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Settings } from "./restored_settings.ts";
 import { authenticatesClients } from "./source_access.ts";
 
-Deno.test("authenticatesClients() needs a login on each listener that is not only for brokers", () => {
+Deno.test("authenticatesClients() needs authentication on each listener that is not only for brokers", () => {
   const internal = { "inter.broker.listener.name": "internal" };
   const cases: [listeners: string, settings: Settings, expected: boolean][] = [
     ["CLIENT:SASL_SSL", {}, true],

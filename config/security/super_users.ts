@@ -8,7 +8,7 @@ export function superUsers(config: BrokerConfig): string[] {
 
 /**
  * The principals that this node knows to be super users on the brokers. A dedicated controller
- * often lists User:ANONYMOUS only because the nodes connect to it without a login.
+ * often lists User:ANONYMOUS only because the nodes connect to it without authentication.
  */
 export function brokerSuperUsers(config: BrokerConfig): string[] {
   const isBroker = config.list("process.roles").includes("broker");

@@ -33,7 +33,7 @@ function requireNoAcls({ acls }: MetadataImage): void {
     AUTHORIZER_KEY,
     `${AUTHORIZER_KEY}: the cluster has ${pluralize(acls.size, "ACL")}, but without an ` +
       `authorizer all clients would have full access. Set it to ${AUTHORIZER}, and list the ` +
-      "administrators and nodes in super.users (without a login, they are User:ANONYMOUS). To " +
+      "administrators and nodes in super.users (without authentication, they are User:ANONYMOUS). To " +
       'run without ACLs, start all nodes that way once, run "takhin acl remove --all", and then ' +
       "remove both keys",
   );

@@ -99,7 +99,7 @@ export interface SnapshotSettings {
   readonly omittedTopics: readonly string[];
   /** Absent if the node had no readable replica of `_schemas`. */
   readonly highestSchemaId?: number;
-  /** Set if the cluster is known to have had an authorizer, or a login on every listener. */
+  /** Set if the cluster is known to have had an authorizer, or authentication on every listener. */
   readonly isSecured?: true;
   /** Absent if it is unknown, or if the snapshot has no groups. */
   readonly offsetsRetentionMinutes?: number;

@@ -94,7 +94,7 @@ export class HttpAuthenticator {
     this.revocations = new Revocations(clock);
   }
 
-  /** Whether the node has ACLs or roles, or would require a login of this client for Kafka. */
+  /** Whether the node has ACLs or roles, or would require authentication of this client for Kafka. */
   isSecuredFor({ isLocal }: RemoteClient): boolean {
     const { config, hasAuthorizer, listenerLogins } = this.options;
     return hasAuthorizer || config.text(ROLES_CLAIM_KEY) !== null ||

@@ -1,4 +1,4 @@
-/** Finds the callers that cannot use the Kafka listeners without a login, and so not HTTP either. */
+/** Finds the callers that cannot use the Kafka listeners without authentication, and so not HTTP either. */
 import { listenerRequiresLogin, type ListenerSpec } from "../../../broker/network/listeners.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { isLoopback } from "../request_origin.ts";

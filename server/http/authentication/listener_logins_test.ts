@@ -10,7 +10,7 @@ const CONTROLLER = {
 
 const DEDICATED = { ...CONTROLLER, "process.roles": "controller" };
 
-Deno.test("listenerLogins() requires a login of the callers that can reach no listener without one", () => {
+Deno.test("listenerLogins() requires authentication of the callers that can reach no listener without one", () => {
   const cases: [listeners: string, configs: object, local: boolean, remote: boolean][] = [
     ["PLAINTEXT://127.0.0.1:1", {}, false, false],
     ["SASL_PLAINTEXT://localhost:1", {}, true, true],

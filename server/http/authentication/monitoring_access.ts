@@ -25,7 +25,7 @@ export interface MonitoringRoutes {
 
 /**
  * Requires authentication if `takhin.http.auth` is `required`. A secured node shows names only
- * after a login, and with an authorizer only to principals that may describe the cluster, for whom
+ * after authentication, and with an authorizer only to principals that may describe the cluster, for whom
  * DescribeLogDirs and ListGroups list all names too.
  */
 export function withMonitoringAccess(

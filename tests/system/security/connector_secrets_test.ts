@@ -20,7 +20,7 @@ const PASSWORD = "connector-password";
 const SEGMENT = `${"0".repeat(20)}.log`;
 const DENIED = "TOPIC_AUTHORIZATION_FAILED";
 
-/** The first listener has no login, and the second lets the node store a JAAS config. */
+/** The first listener has no authentication, and the second lets the node store a JAAS config. */
 async function startWithConnector(): Promise<ConnectNode> {
   const connect = await ConnectNode.start({
     ...SASL_ONLY,

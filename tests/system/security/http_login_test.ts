@@ -1,4 +1,4 @@
-/** A node whose listeners require a login requires one over HTTP too, also without an authorizer. */
+/** A node whose listeners require authentication requires it over HTTP too, also without an authorizer. */
 import { run } from "../../../cli/testing/run.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { HTTP_SERVICES } from "../../../server/service_process/services.ts";
@@ -16,7 +16,7 @@ async function get(url: string, headers: AuthHeaders = {}) {
   return { status: response.status, text: await response.text() };
 }
 
-Deno.test("SASL without an authorizer: every HTTP port requires a login, except for probes and node metrics", async () => {
+Deno.test("SASL without an authorizer: every HTTP port requires authentication, except for probes and node metrics", async () => {
   const keys = ["http", "registry", "proxy", "connect", "metrics", "health"];
   const addresses = Object.fromEntries(keys.map((key) => [`takhin.${key}.address`, "127.0.0.1:0"]));
   await using node = await TestBroker.start({ ...SASL_ONLY, ...addresses }, {
@@ -53,7 +53,7 @@ Deno.test("SASL without an authorizer: every HTTP port requires a login, except 
   }
 });
 
-Deno.test("SASL without an authorizer: gRPC and WebSockets require a login", async () => {
+Deno.test("SASL without an authorizer: gRPC and WebSockets require authentication", async () => {
   await using fixture = await StreamsFixture.start(WITHOUT_AUTHORIZER);
   const protocols = ["grpc", "grpcWeb", "connect"] as const;
   for (const open of [...protocols.map(tail), ...protocols.map(watch), reflection]) {
