@@ -88,6 +88,8 @@ export function median(values: readonly number[]): number {
 export const TAKHIN = "takhin";
 export const KAFKA = "kafka";
 export const DEBEZIUM = "debezium";
+/** Takhin with `takhin.acks.fsync.enable=false`, which shows the price of its default. */
+export const WITHOUT_FSYNC = "no fsync";
 /** The baseline without a broker: raw disk, memory or network performance. */
 export const RAW = "raw";
 

@@ -4,7 +4,7 @@ import type { Broker, BrokerKind } from "../brokers/broker.ts";
 import { takhin, WITH_FSYNC } from "../brokers/takhin.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { compileTimedProducer, type TimedProducer } from "../loads/timed_producer.ts";
-import { atLeastOfKafka, atMostOfKafka, Results, TAKHIN } from "../results.ts";
+import { atLeastOfKafka, atMostOfKafka, Results, TAKHIN, WITHOUT_FSYNC } from "../results.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import {
   inRounds,
@@ -22,9 +22,6 @@ import { warmUp } from "./warm_up.ts";
 
 const PARTITION_COUNTS = [1, 48, 2000];
 const TIME = { warmupSeconds: 2, seconds: 4 } as const;
-
-/** The column that shows the price of the default. */
-export const WITHOUT_FSYNC = "no fsync";
 
 /** As in the Java client: batches of 16 kB, requests of up to 1 MB, and five of them in flight. */
 const JAVA_SHAPE = {

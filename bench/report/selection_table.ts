@@ -29,6 +29,13 @@ export function selectionTable(
   heading = selection.title,
 ): string | null {
   const columns = columnsOf(selection);
+  const { variant } = selection;
+  if (variant) {
+    columns.push({
+      heading: variant.name,
+      cell: (row) => figureOf(row, variant.column),
+    });
+  }
   const lines = selection.rows.flatMap(([label, title, name]) => {
     const row = findSection(sections, title)?.rows.find((each) => each.name === name);
     return row === undefined ? [] : [[label, ...columns.map(({ cell }) => cell(row))]];

@@ -1,11 +1,13 @@
 /** The rows that the pages show. All others are only in `results.json`. */
-import { DEBEZIUM, KAFKA } from "../results.ts";
+import { DEBEZIUM, KAFKA, WITHOUT_FSYNC } from "../results.ts";
 
 export interface Selection {
   readonly title: string;
   /** The column of the results to compare Takhin with, and its name on the page. */
   readonly reference?: { readonly column: string; readonly name: string };
   readonly omitsWinner?: true;
+  /** A last column, which has Takhin with other settings. */
+  readonly variant?: { readonly column: string; readonly name: string };
   readonly rows: readonly SelectedRow[];
 }
 
@@ -64,8 +66,26 @@ const extra = (title: string, reference: Selection["reference"], ...rows: string
   rows: rows.map((row) => [row, title, row]),
 });
 
+const DURABLE_ROWS = ["1 partition", "48 partitions", "2000 partitions"].flatMap((size) =>
+  ["one record at a time", "bulk, 1 producer", "bulk, librdkafka"]
+    .flatMap((load) => [`${size}, ${load}`, `${size}, ${load}: p99`])
+);
+
 /** The tables of `EXTRAS.md`, one for each section. */
 export const EXTRA_TABLES: readonly Selection[] = [
+  {
+    ...extra("Durable writes", APACHE_KAFKA, ...DURABLE_ROWS),
+    variant: { column: WITHOUT_FSYNC, name: "Takhin without fsync" },
+  },
+  extra(
+    "Slow disk: fsync",
+    undefined,
+    "1 partition",
+    "48 partitions, no keys",
+    "48 partitions, random keys",
+    "2000 partitions, no keys",
+    "2000 partitions, random keys",
+  ),
   extra(
     "Cost of replication and TLS",
     undefined,
