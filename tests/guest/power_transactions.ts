@@ -13,7 +13,8 @@ import type { Operator } from "./operator.ts";
 
 const CUTS = 10;
 const CLIENTS = ["java", "confluent-kafka"];
-const INPUT_RECORDS = 150_000;
+/** One client keeps moving records while the other waits for its old session to expire. */
+const INPUT_RECORDS = 500_000;
 const RECORDS_PER_CUT_MIN = 200;
 
 /** Spreads the cuts over the steps of a transaction. */
