@@ -108,16 +108,18 @@ for (const scheme of ["http", "https"]) {
   });
 
   Deno.test(`http client: times out, and errors omit credentials and query (${scheme})`, async () => {
-    const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const url = `${scheme}://user:secret@127.0.0.1:${listener.addr.port}/a?secret`;
+    using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    const urlOf = (port: number) => `${scheme}://user:secret@127.0.0.1:${port}/a?secret`;
     const timedOut = await assertRejects(
-      () => httpRequest(url, { truststore, timeoutMs: 20 }),
+      () => httpRequest(urlOf(listener.addr.port), { truststore, timeoutMs: 20 }),
       HttpClientError,
       "timed out after 20 ms",
     );
-    listener.close();
+    // Nothing listens on a connection's local port. A closed listener's port may still accept, if
+    // another test is forking a process or has reused it.
+    using connection = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
     const refused = await assertRejects(
-      () => httpRequest(url, { truststore }),
+      () => httpRequest(urlOf(connection.localAddr.port), { truststore }),
       HttpClientError,
       "refused",
     );
