@@ -3,7 +3,7 @@
  * cluster-wide defaults, static configs, and built-in defaults.
  */
 import { API_KEY_CONFIG, apiKeyNameOf } from "./api_keys.ts";
-import { REPLICATED_BROKERS_MIN } from "./broker/cluster_defaults.ts";
+import { REPLICATED_BROKERS_MIN } from "./cluster_defaults.ts";
 import {
   BROKER_CONFIGS,
   type BrokerBooleanName,

@@ -7,7 +7,7 @@ import {
   configsOf,
   type MetadataImage,
 } from "../cluster/image/metadata_image.ts";
-import { REPLICATED_BROKERS_MIN } from "../config/broker/cluster_defaults.ts";
+import { REPLICATED_BROKERS_MIN } from "../config/cluster_defaults.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { applicableValues } from "../broker/configs/broker_changes.ts";

@@ -1,5 +1,5 @@
 /** Reads and changes `min.insync.replicas` across a cluster, using only Kafka's admin requests. */
-import { minIsrFor } from "../../config/broker/cluster_defaults.ts";
+import { minIsrFor } from "../../config/cluster_defaults.ts";
 import { SHARE_GROUP_STATE_TOPIC, TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ClusterClient, Node } from "../cluster.ts";

@@ -1,5 +1,5 @@
 /** The declarations of all broker configs. */
-import { REPLICATED_INTERNAL_TOPICS, REPLICATED_TOPICS } from "./cluster_defaults.ts";
+import { REPLICATED_INTERNAL_TOPICS, REPLICATED_TOPICS } from "../cluster_defaults.ts";
 import type { ConfigKey, ConfigKeys, KeysOfType, NumberType, TextType } from "../define.ts";
 import { AUTHORIZER_CONFIGS } from "./authorizer.ts";
 import { CLEANER_CONFIGS } from "./cleaner.ts";

@@ -3,7 +3,7 @@
  * nodes are brokers. The first few are also controllers, and form the static voter set of the
  * metadata quorum.
  */
-import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../config/broker/cluster_defaults.ts";
+import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../config/cluster_defaults.ts";
 import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_paths.ts";

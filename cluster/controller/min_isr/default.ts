@@ -2,7 +2,7 @@
  * Chooses the `min.insync.replicas` that a new cluster stores (ADR 88). A controller may not know
  * how many brokers will join, so it decides again when the third one registers.
  */
-import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../../config/broker/cluster_defaults.ts";
+import { minIsrFor, REPLICATED_BROKERS_MIN } from "../../../config/cluster_defaults.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { findInternalTopic } from "../../../config/internal_topics.ts";
 import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";

@@ -1,7 +1,4 @@
 /** The defaults that depend on the size of the cluster (ADR 88). */
-import type { BrokerConfigName } from "./mod.ts";
-
-type Defaults = { readonly [Name in BrokerConfigName]?: string };
 
 /** From this many brokers on, topics get as many replicas by default. */
 export const REPLICATED_BROKERS_MIN = 3;
@@ -16,12 +13,12 @@ export const REPLICATED_INTERNAL_TOPICS = {
   "transaction.state.log.min.isr": "2",
   "share.coordinator.state.topic.replication.factor": "3",
   "share.coordinator.state.topic.min.isr": "2",
-} as const satisfies Defaults;
+} as const;
 
 export const REPLICATED_TOPICS = {
   ...REPLICATED_INTERNAL_TOPICS,
   "default.replication.factor": "3",
-} as const satisfies Defaults;
+} as const;
 
 /** Returns the default `min.insync.replicas`, with which writes continue if one replica is down. */
 export function minIsrFor(replicationFactor: number): number {
