@@ -83,6 +83,7 @@ Deno.test("share groups: a snapshot keeps their progress, except in an open tran
   await createTopic(client, "t");
   await resetGroup(client, "t");
   await produceBatch(client, "t", batchOf(["released", "accepted"]));
+  await produceBatch(client, "t", batchOf(["before the open one"]));
   const open = batchOf(["open"], {
     transactional: true,
     producerId: 1,
@@ -93,7 +94,6 @@ Deno.test("share groups: a snapshot keeps their progress, except in an open tran
     guard: null,
     markerVersion: 0,
   });
-  await produceBatch(client, "t", batchOf(["after the open one"]));
   const member = await memberOf(node, "t");
   assertEquals(await member.ranges(), ["0-3#1"]);
   assertEquals(await member.close([[0, 3, RELEASE, ACCEPT, ACCEPT, ACCEPT]]), "NONE");
@@ -105,7 +105,7 @@ Deno.test("share groups: a snapshot keeps their progress, except in an open tran
   succeeded(await run("snapshot", "restore", snapshot, "--to", data));
   await using restored = await TestBroker.start({ "log.dirs": data });
   await produceBatch(await restored.connect(), "t", batchOf(["new"]));
-  await assertAcquires(restored, "t", ["0-0#2", "2-2#1"]);
+  await assertAcquires(restored, "t", ["0-0#2", "3-3#1"]);
 });
 
 Deno.test("group configs: are restored from a snapshot together with __consumer_offsets", async () => {
