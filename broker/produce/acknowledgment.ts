@@ -1,6 +1,7 @@
 /**
  * Decides when a write is acknowledged: with acks=1 once it is written to the local log, and with
- * acks=all once all in-sync replicas have it. Otherwise it times out.
+ * acks=all once all in-sync replicas have it. As in Kafka, the request's timeout limits only the wait
+ * for followers, and not that for the local disk.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import {
@@ -10,6 +11,9 @@ import {
 } from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+
+/** Bounds the wait for the local disk if the request's own timeout is shorter. */
+const DISK_TIMEOUT_MS_MIN = 30_000;
 
 /** A write that waits for acknowledgment. */
 export interface Write {
@@ -21,7 +25,7 @@ export interface Write {
 
 /** Whether the write has already succeeded, so that there is nothing to wait for. */
 export function isAcknowledged(write: Write, acks: number): boolean {
-  return (acks === ACKS_ALL ? acksAllResult : acksOneResult)(write) === ErrorCode.NONE;
+  return resultOf(write, acks) === ErrorCode.NONE;
 }
 
 /** Resolves with one error code per write, in order. */
@@ -32,14 +36,10 @@ export function waitForAcks(
   logs: LogManager,
   clock: Pick<Clock, "schedule">,
 ): Promise<number[]> {
-  const resultOf = acks === ACKS_ALL ? acksAllResult : acksOneResult;
   return new Promise((resolve) => {
-    logs.whenFlushed(() => new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs));
+    logs.whenFlushed(() => new WaitingWrites(writes, acks, resolve).start(clock, timeoutMs));
   });
 }
-
-/** Returns the error code of a write, or null if it is still pending. */
-type ResultOf = (write: Write) => number | null;
 
 /** If this node has been a follower since the append, other records may have replaced the write. */
 function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
@@ -47,37 +47,43 @@ function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
     !partition.hasLedSince(leaderEpoch);
 }
 
-const acksAllResult: ResultOf = (write) =>
-  hasLostLeadership(write)
-    ? ErrorCode.NOT_LEADER_OR_FOLLOWER
-    : write.partition.replicationResult(write.endOffset);
+/** A write with acks=1 waits too while the leader may have a successor that it does not know of (ADR 69). */
+function awaitsCommit({ partition, endOffset }: Write, acks: number): boolean {
+  return acks === ACKS_ALL || endOffset <= partition.heldAcksOffset;
+}
 
-const acksOneResult: ResultOf = (write) => {
+function awaitsFollowers(write: Write, acks: number): boolean {
+  const { isrSize, hasMinIsr } = write.partition;
+  return awaitsCommit(write, acks) && (isrSize > 1 || !hasMinIsr);
+}
+
+/** Returns the error code of a write, or null if it is still pending. */
+function resultOf(write: Write, acks: number): number | null {
   const { partition, endOffset } = write;
-  // A slow leader may have a successor that it does not know of (ADR 69).
-  if (endOffset <= partition.heldAcksOffset) return acksAllResult(write);
-  return partition.localResult(endOffset) ??
-    (hasLostLeadership(write) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null);
-};
+  const lostResult = hasLostLeadership(write) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null;
+  return awaitsCommit(write, acks)
+    ? lostResult ?? partition.replicationResult(endOffset)
+    : partition.localResult(endOffset) ?? lostResult;
+}
 
 /** Each write watches its own partition, so that a change costs the same however many writes a request has. */
 class WaitingWrite implements PartitionWatcher {
   result: number | null;
 
-  constructor(private readonly write: Write, private readonly request: WaitingWrites) {
-    this.result = request.resultOf(write);
+  constructor(readonly write: Write, private readonly request: WaitingWrites) {
+    this.result = resultOf(write, request.acks);
     if (this.result === null) write.partition.watch(this);
   }
 
   partitionChanged(): void {
-    this.result = this.request.resultOf(this.write);
-    if (this.result === null) return;
-    this.unwatch();
-    this.request.onWriteCompleted();
+    const result = resultOf(this.write, this.request.acks);
+    if (result !== null) this.complete(result);
   }
 
-  unwatch(): void {
+  complete(result: number): void {
+    this.result = result;
     this.write.partition.unwatch(this);
+    this.request.onWriteCompleted();
   }
 }
 
@@ -88,7 +94,7 @@ class WaitingWrites {
 
   constructor(
     writes: readonly Write[],
-    readonly resultOf: ResultOf,
+    readonly acks: number,
     private readonly resolve: (codes: number[]) => void,
   ) {
     this.writes = writes.map((write) => new WaitingWrite(write, this));
@@ -96,8 +102,19 @@ class WaitingWrites {
   }
 
   start(clock: Pick<Clock, "schedule">, timeoutMs: number): void {
-    if (this.pendingCount === 0) this.finish();
-    else this.timer = clock.schedule(timeoutMs, () => this.finish());
+    if (this.pendingCount === 0) return this.finish();
+    this.timer = clock.schedule(timeoutMs, () => {
+      const remainingMs = DISK_TIMEOUT_MS_MIN - Math.max(timeoutMs, 0);
+      this.timeOut((write) => remainingMs <= 0 || awaitsFollowers(write, this.acks));
+      if (this.pendingCount === 0) return;
+      this.timer = clock.schedule(remainingMs, () => this.timeOut(() => true));
+    });
+  }
+
+  private timeOut(isExpired: (write: Write) => boolean): void {
+    for (const each of this.writes) {
+      if (each.result === null && isExpired(each.write)) each.complete(ErrorCode.REQUEST_TIMED_OUT);
+    }
   }
 
   onWriteCompleted(): void {
@@ -106,7 +123,6 @@ class WaitingWrites {
 
   private finish(): void {
     this.timer?.cancel();
-    for (const write of this.writes) if (write.result === null) write.unwatch();
-    this.resolve(this.writes.map(({ result }) => result ?? ErrorCode.REQUEST_TIMED_OUT));
+    this.resolve(this.writes.map(({ result }) => result!));
   }
 }

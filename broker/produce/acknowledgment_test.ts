@@ -13,6 +13,8 @@ class FakePartition {
   highWatermark = 0;
   flushedOffset = 0;
   heldAcksOffset = 0;
+  isrSize = 3;
+  hasMinIsr = true;
   failure: number | null = null;
   readonly log = { isOffline: false };
   readonly watchers = new Set<PartitionWatcher>();
@@ -142,6 +144,24 @@ Deno.test("acknowledgment: only unreplicated writes time out", async () => {
   waiting.clock.advance(1);
   assertEquals(await waiting.codes(), [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NONE]);
   assertEquals([a.watchers.size, b.watchers.size], [0, 0]);
+});
+
+Deno.test("acknowledgment: a write that waits only for the local disk outlasts a short timeout", async () => {
+  for (const isDiskWorking of [true, false]) {
+    const alone = Object.assign(new FakePartition(), { isrSize: 1 });
+    const belowMinimum = Object.assign(new FakePartition(), { isrSize: 1, hasMinIsr: false });
+    const waiting = write([alone, belowMinimum], [5, 5]);
+    waiting.flush();
+    waiting.clock.advance(29_999);
+    assertEquals(await waiting.codes(), null);
+    belowMinimum.advance(5);
+    if (isDiskWorking) alone.advance(5);
+    waiting.clock.advance(1);
+    const { NONE, REQUEST_TIMED_OUT } = ErrorCode;
+    const expected = [isDiskWorking ? NONE : REQUEST_TIMED_OUT, REQUEST_TIMED_OUT];
+    assertEquals(await waiting.codes(), expected);
+    assertEquals(alone.watchers.size, 0);
+  }
 });
 
 Deno.test("acknowledgment: losing leadership fails only that partition", async () => {
