@@ -5,9 +5,7 @@
  *
  * On a busy machine every node is slow, so the timeout adapts to each node's usual gap between
  * messages, like TCP's retransmission timeout (RFC 6298). Time during which this process was paused
- * is excluded. After false alarms, detection backs off toward the session timeout (ADR 69).
- *
- * If most nodes go quiet together, the fault is probably on this side, and none of them is reported.
+ * is excluded. The fault may still be on this side, so the result needs a second witness (ADR 69).
  */
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";
 
@@ -33,16 +31,7 @@ const TIMEOUT_FACTOR_MAX = 1.5;
 /** Weight of the latest sample in the moving averages. */
 const SMOOTHING_FACTOR = 1 / 8;
 
-/**
- * A node counts as quiet after this fraction of its timeout. It is low enough that, if idle nodes are
- * isolated together, all of them are quiet by the time the first one times out.
- */
-const QUIET_FRACTION = 2 / 3;
-
-/** A node still counts as quiet for this long, because a lossy local link makes the nodes go quiet in turn. */
-const QUIET_MEMORY_MS = 5_000;
-
-/** A node's false alarms are cleared once the event that caused them has not occurred for this long. */
+/** A false alarm is forgotten once the node has not refused a connection for this long. */
 const FALSE_ALARM_MEMORY_MS = 300_000;
 
 /** Returns the timeout for a node that is not usually slow. */
@@ -53,37 +42,12 @@ export const baseFailureTimeoutMs = (sessionMs: number) =>
 export const staleMetadataAgeMs = (sessionMs: number, usualFetchMs: number) =>
   Math.max(baseFailureTimeoutMs(sessionMs), Math.min(3 * usualFetchMs, sessionMs));
 
-/** One kind of alarm about one process. An alarm is false if the process returns within its session. */
-class Alarms {
-  /** The start of the gap in which the last alarm was raised, until the next message. */
-  openSinceMs = -Infinity;
-  falseCount = 0;
-  longestFalseGapMs = 0;
-  private lastCauseMs = -Infinity;
-
-  /** Records a timeout or a refused connection, whether or not it raises an alarm. */
-  onCause(nowMs: number): void {
-    const isForgotten = nowMs - this.lastCauseMs > FALSE_ALARM_MEMORY_MS;
-    if (isForgotten) {
-      this.falseCount = 0;
-      this.longestFalseGapMs = 0;
-    }
-    this.lastCauseMs = nowMs;
-  }
-
-  onMessage(nowMs: number, sessionMs: number): void {
-    const gapMs = nowMs - this.openSinceMs;
-    this.openSinceMs = -Infinity;
-    if (gapMs >= sessionMs) return;
-    this.falseCount++;
-    this.longestFalseGapMs = Math.max(this.longestFalseGapMs, gapMs);
-  }
-}
-
-interface History {
+/** The refused connections of one process. */
+interface Refusals {
   readonly epoch: number | undefined;
-  readonly timeouts: Alarms;
-  readonly refusals: Alarms;
+  readonly lastMs: number;
+  /** Whether the process has sent a message within a session timeout of a refusal. */
+  hasSurvived: boolean;
 }
 
 class Peer {
@@ -98,12 +62,6 @@ class Peer {
   probeStartMs: number | null = null;
   isProbeInFlight = false;
   hasFailed = false;
-  /**
-   * Whether most nodes have been quiet together since the last contact with this one. It is then not reported
-   * even if the other nodes return first, because they do not all reconnect at the same time.
-   */
-  isExcused = false;
-  lastQuietMs = -Infinity;
 
   /** @param lastContactMs Monotonic time of the last message or probe response. */
   constructor(public lastContactMs: number) {
@@ -120,7 +78,6 @@ class Peer {
     this.lastContactMs = nowMs;
     this.probeStartMs = null;
     this.hasFailed = false;
-    this.isExcused = false;
   }
 
   /**
@@ -147,34 +104,35 @@ export interface FailureDetectorOptions {
   readonly clock: Clock;
   /** Returns the broker epoch. A restarted node has no false alarms. */
   readonly epochOf: (id: number) => number | undefined;
-  /** Whether this many nodes are more than half of the cluster. */
-  readonly isMajority: (count: number) => boolean;
   /** Sends a request to which a healthy node responds immediately. */
   readonly probe: (id: number) => Promise<unknown>;
-  /**
-   * Called for an unresponsive node on every check, until the node responds or this returns true.
-   */
-  readonly onUnresponsive: (id: number) => boolean;
+  /** Called when a node is added to `unresponsiveIds`. */
+  readonly onUnresponsive: (id: number) => void;
 }
 
 export class FailureDetector {
   private readonly peers = new Map<number, Peer>();
   /** At most one per broker ID. Unlike an entry of `peers`, it is retained after the node has failed. */
-  private readonly histories = new Map<number, History>();
+  private readonly refusals = new Map<number, Refusals>();
   private timer: Timer | null = null;
   private lastCheckMs = 0;
   private lastSampleMs = 0;
 
   constructor(private readonly options: FailureDetectorOptions) {}
 
+  get unresponsiveIds(): number[] {
+    return [...this.peers].filter(([, peer]) => peer.hasFailed).map(([id]) => id);
+  }
+
   /**
    * Records a message from a node. `sinceMs` backdates the first contact with a node that is not
    * tracked yet.
    */
   onMessage(id: number, sinceMs = this.options.clock.monotonic()): void {
-    const history = this.histories.get(id);
-    history?.timeouts.onMessage(sinceMs, this.options.sessionMs());
-    history?.refusals.onMessage(sinceMs, this.options.sessionMs());
+    const refusals = this.refusals.get(id);
+    if (refusals !== undefined && sinceMs - refusals.lastMs < this.options.sessionMs()) {
+      refusals.hasSurvived = true;
+    }
     const peer = this.peers.get(id);
     if (peer === undefined) {
       const added = new Peer(sinceMs);
@@ -190,21 +148,13 @@ export class FailureDetector {
    * happens if a firewall rejects connections.
    */
   onRefused(id: number): boolean {
-    const { refusals } = this.historyOf(id);
     const nowMs = this.options.clock.monotonic();
-    refusals.onCause(nowMs);
-    refusals.openSinceMs = nowMs;
-    return refusals.falseCount === 0;
-  }
-
-  private historyOf(id: number): History {
     const epoch = this.options.epochOf(id);
-    let history = this.histories.get(id);
-    if (history === undefined || history.epoch !== epoch) {
-      history = { epoch, timeouts: new Alarms(), refusals: new Alarms() };
-      this.histories.set(id, history);
-    }
-    return history;
+    const earlier = this.refusals.get(id);
+    const hasSurvived = earlier !== undefined && earlier.hasSurvived && earlier.epoch === epoch &&
+      nowMs - earlier.lastMs <= FALSE_ALARM_MEMORY_MS;
+    this.refusals.set(id, { epoch, lastMs: nowMs, hasSurvived });
+    return !hasSurvived;
   }
 
   /** Stops tracking a node. */
@@ -237,47 +187,17 @@ export class FailureDetector {
       // The node is long dead or no longer sends anything here.
       if (nowMs - peer.lastMessageMs > sessionMs()) this.remove(id);
     }
-    const mayBeOwnFault = this.checkQuietPeers(nowMs, baseTimeoutMs);
-    for (const [id, peer] of this.peers) {
-      const mayFail = !mayBeOwnFault && !peer.isExcused;
-      if (!peer.hasFailed) this.checkPeer(id, peer, mayFail, nowMs, baseTimeoutMs);
-    }
+    for (const [id, peer] of this.peers) this.checkPeer(id, peer, nowMs, baseTimeoutMs);
     if (this.peers.size === 0) this.stop();
   }
 
-  /** Returns whether most nodes have recently been quiet. */
-  private checkQuietPeers(nowMs: number, baseTimeoutMs: number): boolean {
-    const { isMajority } = this.options;
-    const peers = [...this.peers.values()];
-    const quiet = peers.filter((peer) =>
-      nowMs - peer.lastContactMs >= QUIET_FRACTION * peer.timeoutMs(baseTimeoutMs)
-    );
-    for (const peer of quiet) {
-      peer.lastQuietMs = nowMs;
-      peer.isExcused ||= isMajority(quiet.length);
-    }
-    return isMajority(peers.filter((peer) => nowMs - peer.lastQuietMs < QUIET_MEMORY_MS).length);
-  }
-
-  private checkPeer(
-    id: number,
-    peer: Peer,
-    mayFail: boolean,
-    nowMs: number,
-    baseTimeoutMs: number,
-  ): void {
-    const gapMs = nowMs - peer.lastContactMs;
+  private checkPeer(id: number, peer: Peer, nowMs: number, baseTimeoutMs: number): void {
     const hasProbeTimedOut = peer.probeStartMs !== null &&
       nowMs - peer.probeStartMs >= baseTimeoutMs * PROBE_TIMEOUT_FRACTION;
-    if (mayFail && hasProbeTimedOut && gapMs >= peer.timeoutMs(baseTimeoutMs)) {
-      const { timeouts } = this.historyOf(id);
-      timeouts.onCause(nowMs);
-      // After two false alarms, wait for twice the longest of them. A single one may have been a one-time pause.
-      if (timeouts.falseCount < 2 || gapMs >= 2 * timeouts.longestFalseGapMs) {
-        peer.hasFailed = this.options.onUnresponsive(id);
-        if (peer.hasFailed) timeouts.openSinceMs = peer.lastContactMs;
-        return;
-      }
+    const isOverdue = nowMs - peer.lastContactMs >= peer.timeoutMs(baseTimeoutMs);
+    if (hasProbeTimedOut && isOverdue && !peer.hasFailed) {
+      peer.hasFailed = true;
+      this.options.onUnresponsive(id);
     }
     if (this.isSuspect(peer)) void this.probe(id, peer);
   }

@@ -12,14 +12,12 @@ class Fixture {
   readonly hanging = new Set<number>();
   responseMs = 0;
   epoch = 1;
-  nodeCount = 5;
   readonly detector = new FailureDetector({
     sessionMs: () => SESSION_MS,
     clock: this.clock,
     epochOf: () => this.epoch,
-    isMajority: (count) => count > this.nodeCount / 2,
     probe: (id) => this.respond(id),
-    onUnresponsive: (id) => this.failed.push(id) > 0,
+    onUnresponsive: (id) => this.failed.push(id),
   });
 
   private respond(id: number): Promise<void> {
@@ -81,7 +79,6 @@ Deno.test("FailureDetector: the adaptive timeout stays capped after a link has f
     fixture.hanging.delete(2);
     await fixture.advance(500, { senders: [2] });
   }
-  fixture.epoch++; // This clears the false alarms, but not the averages.
   fixture.hanging.add(2);
   assertEquals(await fixture.advance(2_500), [2]);
 });
@@ -95,32 +92,15 @@ Deno.test("FailureDetector: a local pause does not count against other nodes", a
   assertEquals(await fixture.advance(1_500), [2]);
 });
 
-/** Pauses node 2 repeatedly. Returns how often it was reported during each pause. */
-async function pause(fixture: Fixture, pauseMs: number, times: number): Promise<number[]> {
-  fixture.hanging.add(2);
-  const alarms: number[] = [];
-  for (let i = 0; i < times; i++) {
-    await fixture.advance(1_000, { senders: [2] });
-    alarms.push((await fixture.advance(pauseMs)).length);
-  }
-  return alarms;
-}
-
-Deno.test("FailureDetector: false alarms end for any pause that is shorter than the session", async () => {
-  for (const pauseMs of [2_000, 4_000, 8_000]) {
-    const alarms = await pause(new Fixture(), pauseMs, 40);
-    assertEquals([alarms[0], alarms.slice(2).includes(1)], [1, false]);
-  }
-  assertEquals(await pause(new Fixture(), SESSION_MS, 6), [1, 1, 1, 1, 1, 1]);
-});
-
-Deno.test("FailureDetector: forgets false alarms after a restart or five minutes without a pause", async () => {
+Deno.test("FailureDetector: a node is unresponsive until its next message or response", async () => {
   const fixture = new Fixture();
-  assertEquals(await pause(fixture, 2_300, 3), [1, 1, 0]);
-  fixture.epoch++;
-  assertEquals(await pause(fixture, 2_300, 3), [1, 1, 0]);
-  await fixture.advance(301_000, { senders: [2] });
-  assertEquals(await pause(fixture, 2_300, 1), [1]);
+  const { detector } = fixture;
+  await fixture.advance(1_000, { senders: [2, 3] });
+  fixture.hanging.add(2);
+  await fixture.advance(2_000, { senders: [3] });
+  assertEquals(detector.unresponsiveIds, [2]);
+  detector.onMessage(2);
+  assertEquals(detector.unresponsiveIds, []);
 });
 
 Deno.test("FailureDetector: a refused connection proves nothing about a process that has outlived one", () => {
@@ -133,27 +113,10 @@ Deno.test("FailureDetector: a refused connection proves nothing about a process 
   assertEquals(detector.onRefused(2), true);
 });
 
-Deno.test("FailureDetector: reports none of a majority that goes quiet together, however late each returns", async () => {
-  const fixture = new Fixture();
-  fixture.nodeCount = 3;
-  await fixture.advance(5_000, { senders: [1, 2, 3] });
-  for (const id of [1, 2, 3]) fixture.hanging.add(id);
-  assertEquals(await fixture.advance(2_000), []);
-  for (const id of [1, 2]) fixture.hanging.delete(id);
-  assertEquals(await fixture.advance(5_000, { senders: [1, 2] }), []);
-  fixture.hanging.clear();
-  await fixture.advance(6_000, { senders: [1, 2, 3] });
-  fixture.hanging.add(3);
-  assertEquals(await fixture.advance(3_000, { senders: [1, 2] }), [3], "it has failed alone");
-});
-
-Deno.test("FailureDetector: waits while most nodes have gone quiet in turn", async () => {
-  const fixture = new Fixture();
-  fixture.nodeCount = 3;
-  await fixture.advance(5_000, { senders: [1, 2, 3] });
-  fixture.hanging.add(1);
-  await fixture.advance(800, { senders: [2, 3] });
-  fixture.hanging.add(2);
-  assertEquals(await fixture.advance(4_000, { senders: [1, 3] }), []);
-  assertEquals(await fixture.advance(2_000, { senders: [1, 3] }), [2]);
+Deno.test("FailureDetector: forgets after five minutes that a process has outlived a refused connection", () => {
+  const { detector, clock } = new Fixture();
+  detector.onRefused(2);
+  detector.onMessage(2);
+  clock.jump(300_001);
+  assertEquals(detector.onRefused(2), true);
 });

@@ -3,8 +3,7 @@
  * learns which broker the controller considers slow (ADR 69).
  *
  * The request has one topic with a reserved ID, whose partition indexes are the brokers that the
- * sender cannot reach. Release 0.3 sends and reads only that. Everything else is in a tagged field,
- * which that release and Kafka skip.
+ * sender cannot reach. Everything else is in a tagged field, which Kafka and older versions skip.
  */
 import { decodeBytes, encodeBytes } from "./codec/codec.ts";
 import type {
@@ -29,9 +28,16 @@ import {
 const REPORT_TOPIC_ID = "takhinUnreachableNodeA";
 
 /** Kafka assigns its tags from 0. */
-const REPORT_TAG = 15_903;
+const REPORT_TAG = 15_907;
+const RESPONSE_TAG = 15_903;
 
 const VERSIONS = { versions: "0", flexible: "0+" } as const;
+
+const PartitionInEpoch = struct("PartitionInEpoch", {
+  topicId: uuid("0+"),
+  index: int32("0+"),
+  leaderEpoch: int32("0+"),
+});
 
 const ReportData = message("WaitReportData", VERSIONS, {
   waits: array(
@@ -47,21 +53,22 @@ const ReportData = message("WaitReportData", VERSIONS, {
       hasStalled: bool("0+"),
     }),
   ),
-  /** Partitions with delayed writes, which the sender believes it leads. */
-  delayedPartitions: array(
+  /** The leaders whose responses to the sender's fetches were recently overdue. */
+  slowLeaders: array(
     "0+",
-    struct("DelayedPartition", {
-      topicId: uuid("0+"),
-      index: int32("0+"),
-      leaderEpoch: int32("0+"),
+    struct("SlowLeader", {
+      brokerId: int32("0+"),
+      /** Whether a response is still long overdue. */
+      isSilent: bool("0+"),
     }),
   ),
-  /** The partitions in which an election may lose acknowledged records, or null if they are not listed. */
-  acksOnePartitions: array(
-    "0+",
-    struct("AcksOnePartition", { topicId: uuid("0+"), index: int32("0+") }),
-    { nullable: "0+" },
-  ),
+  /** Partitions with delayed writes, which the sender believes it leads. */
+  delayedPartitions: array("0+", PartitionInEpoch),
+  /**
+   * Partitions that are being written, and in which an election would lose no acknowledged record. The
+   * sender leads them, or follows them from a silent leader.
+   */
+  movablePartitions: array("0+", PartitionInEpoch),
 });
 
 const ResponseData = message("WaitResponseData", VERSIONS, {
@@ -96,16 +103,17 @@ const ResponseData = message("WaitResponseData", VERSIONS, {
 type Plain<T> = Readonly<Omit<T, "unknownTaggedFields">>;
 
 export type Wait = Plain<Decoded<typeof ReportData>["waits"][number]>;
-export type DelayedPartition = Plain<Decoded<typeof ReportData>["delayedPartitions"][number]>;
-export type PartitionId = Pick<DelayedPartition, "topicId" | "index">;
+export type SlowLeader = Plain<Decoded<typeof ReportData>["slowLeaders"][number]>;
+export type ReportedPartition = Plain<Decoded<typeof ReportData>["delayedPartitions"][number]>;
 export type SlowBroker = Plain<Decoded<typeof ResponseData>["slowBrokers"][number]>;
 export type NewLeader = Plain<Decoded<typeof ResponseData>["newLeaders"][number]>;
 
 export interface WaitReport {
   readonly unreachable: readonly number[];
   readonly waits: readonly Wait[];
-  readonly delayedPartitions: readonly DelayedPartition[];
-  readonly acksOnePartitions: readonly PartitionId[] | null;
+  readonly slowLeaders: readonly SlowLeader[];
+  readonly delayedPartitions: readonly ReportedPartition[];
+  readonly movablePartitions: readonly ReportedPartition[];
 }
 
 export interface WaitResponse {
@@ -113,15 +121,20 @@ export interface WaitResponse {
   readonly newLeaders: readonly NewLeader[];
 }
 
-/** Release 0.3 does not say which of its partitions are safe to move. */
-const NO_MEASUREMENTS = { waits: [], delayedPartitions: [], acksOnePartitions: null } as const;
+/** A broker of the previous release does not say which partitions are safe to move. */
+const NO_MEASUREMENTS = {
+  waits: [],
+  slowLeaders: [],
+  delayedPartitions: [],
+  movablePartitions: [],
+} as const;
 
 interface Tagged {
   readonly unknownTaggedFields?: readonly RawTaggedField[];
 }
 
-function taggedData({ unknownTaggedFields }: Tagged): Uint8Array | undefined {
-  return unknownTaggedFields?.find(({ tag }) => tag === REPORT_TAG)?.data;
+function taggedData({ unknownTaggedFields }: Tagged, tag: number): Uint8Array | undefined {
+  return unknownTaggedFields?.find((field) => field.tag === tag)?.data;
 }
 
 /** Returns the request without the sender's ID and epoch. */
@@ -138,7 +151,7 @@ export function decodeWaitReport(request: AlterPartitionRequest): WaitReport | n
   const [topic] = request.topics;
   if (topic?.topicId !== REPORT_TOPIC_ID) return null;
   const unreachable = topic.partitions.map(({ partitionIndex }) => partitionIndex);
-  const data = taggedData(request);
+  const data = taggedData(request, REPORT_TAG);
   const measurements = data === undefined ? NO_MEASUREMENTS : decodeBytes(ReportData, 0, data);
   return { ...measurements, unreachable };
 }
@@ -148,12 +161,12 @@ export function encodeWaitResponse(
 ): AlterPartitionResponse {
   const slowBrokers = slowBroker === null ? [] : [slowBroker];
   const data = encodeBytes(ResponseData, 0, { slowBrokers, newLeaders });
-  return { unknownTaggedFields: [{ tag: REPORT_TAG, data }] };
+  return { unknownTaggedFields: [{ tag: RESPONSE_TAG, data }] };
 }
 
 /** Returns null if the controller does not support the extension. Throws `DecodeError`. */
 export function decodeWaitResponse(response: Tagged): WaitResponse | null {
-  const data = taggedData(response);
+  const data = taggedData(response, RESPONSE_TAG);
   if (data === undefined) return null;
   const { slowBrokers, newLeaders } = decodeBytes(ResponseData, 0, data);
   return { slowBroker: slowBrokers.at(0) ?? null, newLeaders };

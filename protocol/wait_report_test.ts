@@ -21,11 +21,12 @@ const REPORT = {
   unreachable: [2, 3],
   waits: [{ brokerId: 4, currentMs: 300, longestMs: 1_200, hasStalled: true }],
   delayedPartitions: [{ topicId: TOPIC_ID, index: 1, leaderEpoch: 7 }],
-  acksOnePartitions: [{ topicId: TOPIC_ID, index: 2 }],
+  slowLeaders: [{ brokerId: 5, isSilent: true }],
+  movablePartitions: [{ topicId: TOPIC_ID, index: 2, leaderEpoch: 3 }],
 };
 
 Deno.test("wait report: a report and its response survive the wire", () => {
-  for (const report of [REPORT, { ...REPORT, unreachable: [], acksOnePartitions: null }]) {
+  for (const report of [REPORT, { ...REPORT, unreachable: [] }]) {
     assertEquals(plain(decodeWaitReport(overWire(encodeWaitReport(report)))), report);
   }
   const flags = { hasBrokenLink: false, isDemoted: true, hasLostLeadership: true };
@@ -40,15 +41,17 @@ Deno.test("wait report: a report and its response survive the wire", () => {
   }
 });
 
-Deno.test("wait report: the unreachable brokers have the format of release 0.3", () => {
+Deno.test("wait report: the previous release can report unreachable brokers, but no movable partitions", () => {
   const partitions = [{ partitionIndex: 2 }, { partitionIndex: 3 }];
   const topics = [{ topicId: "takhinUnreachableNodeA", partitions }];
   assertEquals(encodeWaitReport(REPORT).topics, topics);
-  assertEquals(decodeWaitReport(overWire({ topics })), {
+  const unknownTaggedFields = [{ tag: 15_903, data: Uint8Array.of(1, 1, 1, 0) }];
+  assertEquals(decodeWaitReport(overWire({ topics, unknownTaggedFields })), {
     unreachable: [2, 3],
     waits: [],
     delayedPartitions: [],
-    acksOnePartitions: null,
+    slowLeaders: [],
+    movablePartitions: [],
   });
 });
 

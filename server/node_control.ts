@@ -105,7 +105,14 @@ export class NodeControl {
       () => metadata.loader.image,
       clock,
     );
-    this.slowBrokers = new SlowBrokerManager({ controller, config, clock, logger });
+    this.slowBrokers = new SlowBrokerManager({
+      nodeId,
+      controller,
+      config,
+      clock,
+      logger,
+      unresponsiveBrokers: () => this.heartbeatManager.unresponsiveBrokers(),
+    });
     this.heartbeatManager = new BrokerHeartbeatManager({
       nodeId,
       controller,
@@ -115,8 +122,7 @@ export class NodeControl {
       isConnectionRefused: (id) => peers.isConnectionRefused(id),
       probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
       lastLeader: () => raft.lastLeaderContact,
-      quorumContactMs: () => raft.caughtUpMs,
-      isOwnNodeSlow: () => this.slowBrokers.slowBroker?.id === nodeId,
+      onUnresponsive: () => this.slowBrokers.act(),
     });
     this.internalTopics = new InternalTopicMonitor({
       config,

@@ -1,5 +1,6 @@
 /** Converts the read of a partition to its entry in a Fetch response. */
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
+import { MOVABLE_MARK } from "../../protocol/data/movable_mark.ts";
 import { SYNC_REQUEST } from "../../protocol/data/sync_request.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LeaderHints } from "../handlers/shared/leader_hints.ts";
@@ -12,6 +13,16 @@ const LEADER_HINTS_VERSION = 16;
 const TAGGED_FIELDS_VERSION = 12;
 
 export const NO_RECORDS = new Uint8Array(0);
+
+/** Tagged fields are ordered by tag. */
+const SYNC_REQUEST_AND_MOVABLE_MARK = [...SYNC_REQUEST, ...MOVABLE_MARK];
+
+function followerTags(
+  { requestsSync, isMovable }: PartitionRead,
+): PartitionData["unknownTaggedFields"] {
+  if (requestsSync) return isMovable ? SYNC_REQUEST_AND_MOVABLE_MARK : SYNC_REQUEST;
+  return isMovable ? MOVABLE_MARK : undefined;
+}
 
 export function failedPartition(index: number, errorCode: number): PartitionData {
   return { partitionIndex: index, errorCode, highWatermark: -1, records: NO_RECORDS };
@@ -35,7 +46,7 @@ export function successfulData(
     abortedTransactions: withAborted ? info.abortedTransactions : null,
     preferredReadReplica: read.preferredReplica,
     records: info.slice ?? NO_RECORDS,
-    unknownTaggedFields: hasTags && read.requestsSync ? SYNC_REQUEST : undefined,
+    unknownTaggedFields: hasTags ? followerTags(read) : undefined,
   };
 }
 

@@ -56,6 +56,8 @@ export interface PartitionRead {
   readonly purgeNotice?: PurgeNotice;
   /** Whether the follower must fsync the records before it acknowledges them. */
   readonly requestsSync?: boolean;
+  /** Whether the follower may report the partition as one whose leader can be replaced early. */
+  readonly isMovable?: boolean;
 }
 
 export interface FetchReads {
@@ -219,6 +221,7 @@ function readPartition(
       preferredReplica,
       purgeNotice: isReplicating ? partition.purgeNotice(params.replicaId, fetchOffset) : undefined,
       requestsSync: isReplicating && partition.requestsSyncFrom(params.replicaId, fetchOffset),
+      isMovable: isReplicating && partition.offerMove(),
     };
   } catch (error) {
     if (!(error instanceof KafkaError)) report(error, requested.topic!);

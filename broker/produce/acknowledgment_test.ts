@@ -5,6 +5,7 @@ import { ACKS_ONE, imageOf, TestPartition } from "../../cluster/testing/test_par
 import { NODE } from "../../cluster/testing/test_replicas.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+import { textBatch } from "../../storage/testing/batches.ts";
 import { isAcknowledged, waitForAcks } from "./acknowledgment.ts";
 import { ProduceNode } from "./testing/produce_node.ts";
 
@@ -230,27 +231,34 @@ Deno.test("acknowledgment: a former leader fails an unwritten write, and reports
   assertEquals(await wait(ACKS_ALL), [ErrorCode.KAFKA_STORAGE_ERROR]);
 });
 
-/** Returns a leader that has learned that it is slow, and its pending acks=1 write. */
-function writeToSlowLeader(hadAcksOneWrite: boolean) {
+/** Returns a leader that has offered a move this long ago, and its latest acks=1 write. */
+function writeAfterOffer(offerAgeMs: number) {
   const leader = new TestPartition(imageOf({ replicas: [1, 2, 3], isr: [1, 2, 3] }));
-  if (hadAcksOneWrite) leader.appendAndFlush("a");
-  leader.host.demotedId = leader.host.nodeId;
-  leader.appendAndFlush("b");
   const { partition, log } = leader;
+  partition.append(textBatch(["a"]), "client", ACKS_ALL);
+  assertEquals(partition.offerMove(), true);
+  leader.test.clock.advance(offerAgeMs);
+  leader.appendAndFlush("b");
   const write = { partition, endOffset: log.logEndOffset, leaderEpoch: partition.leaderEpoch };
   return { leader, write };
 }
 
-Deno.test("acknowledgment: a slow leader acknowledges acks=1 before replication only if it keeps the partition", () => {
-  assertEquals(isAcknowledged(writeToSlowLeader(true).write, ACKS_ONE), true);
-  const { leader, write } = writeToSlowLeader(false);
+Deno.test("acknowledgment: acks=1 waits for the ISR until an offer of a move has expired", () => {
+  assertEquals(isAcknowledged(writeAfterOffer(20_000).write, ACKS_ONE), true);
+  const { leader, write } = writeAfterOffer(19_999);
   assertEquals(isAcknowledged(write, ACKS_ONE), false);
   for (const id of [2, 3]) leader.fetch(id, write.endOffset);
   assertEquals(isAcknowledged(write, ACKS_ONE), true);
 });
 
-Deno.test("acknowledgment: an acks=1 write that a slow leader holds fails if another broker takes over", () => {
-  const { leader, write } = writeToSlowLeader(false);
-  leader.apply({ leader: 2, leaderEpoch: 1 });
+Deno.test("acknowledgment: a held acks=1 write fails if another broker takes over", () => {
+  const { leader, write } = writeAfterOffer(0);
+  leader.apply({ leader: 2, leaderEpoch: 1, isr: [2] });
   assertEquals(isAcknowledged(write, ACKS_ONE), false);
+});
+
+Deno.test("acknowledgment: a held acks=1 write succeeds once the leader can have no successor", () => {
+  const { leader, write } = writeAfterOffer(0);
+  leader.apply({ isr: [1] });
+  assertEquals(isAcknowledged(write, ACKS_ONE), true);
 });

@@ -1,14 +1,12 @@
 /**
  * Tracks broker liveness on the active controller (`BrokerHeartbeatManager` in Kafka). A broker is
  * fenced if it sends no heartbeat within the session timeout. Two common failures are detected
- * sooner:
+ * sooner (ADR 69):
  * - If the heartbeat connection closes and the broker's address refuses connections, the process is
- *   dead and is fenced immediately.
- * - If a broker sends nothing and does not respond to probes, it is hung or isolated and is fenced
- *   after a short timeout.
- *
- * Neither shortcut applies if most brokers seem to have failed. The fault is then probably this
- * controller's, so it waits for the session timeout.
+ *   dead and is fenced immediately. That does not apply if most brokers refuse, because the fault is
+ *   then probably this controller's.
+ * - If a broker sends nothing and does not respond to probes, it is hung or isolated. It may return
+ *   with records that it has acknowledged, so it is only reported as unresponsive.
  */
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -40,8 +38,6 @@ interface Session {
   lastHeartbeatMs: number;
   /** Whether the broker's heartbeat connection to this controller is open. */
   isConnected: boolean;
-  /** Whether this controller has received a heartbeat from the broker. */
-  hasSentHeartbeat: boolean;
   /** Whether the broker fetches the metadata log from this node. */
   isFollowing: boolean;
 }
@@ -62,10 +58,7 @@ export interface BrokerHeartbeatManagerOptions {
    * none.
    */
   readonly lastLeader: () => LeaderContact | null;
-  /** Returns the last time at which a majority of the voters had fetched. */
-  readonly quorumContactMs: () => number;
-  /** Whether the brokers' reports show that this node's own links are slow. */
-  readonly isOwnNodeSlow: () => boolean;
+  readonly onUnresponsive: () => void;
 }
 
 export class BrokerHeartbeatManager implements RaftListener {
@@ -76,17 +69,19 @@ export class BrokerHeartbeatManager implements RaftListener {
   private readonly failureDetector: FailureDetector;
 
   constructor(private readonly options: BrokerHeartbeatManagerOptions) {
-    const { sessionMs, clock, probeBroker: probe } = options;
-    const onUnresponsive = (id: number) => this.fenceUnresponsive(id);
+    const { sessionMs, clock, probeBroker: probe, onUnresponsive } = options;
     const epochOf = (id: number) => this.sessions.get(id)?.epoch;
     this.failureDetector = new FailureDetector({
       sessionMs,
       clock,
       epochOf,
       probe,
-      isMajority: (count) => count > this.brokerCount / 2,
       onUnresponsive,
     });
+  }
+
+  unresponsiveBrokers(): number[] {
+    return this.failureDetector.unresponsiveIds;
   }
 
   private get nowMs(): number {
@@ -146,7 +141,6 @@ export class BrokerHeartbeatManager implements RaftListener {
     if (session?.epoch === epoch) {
       session.lastHeartbeatMs = this.nowMs;
       session.isConnected = true;
-      session.hasSentHeartbeat = true;
       return;
     }
     this.startSession(id, epoch, true);
@@ -183,25 +177,6 @@ export class BrokerHeartbeatManager implements RaftListener {
     const hasOtherDisks = logDirs.length > 0 && registered.length > 0 &&
       !logDirs.some((directory) => registered.includes(directory));
     return hasOtherDisks && this.nowMs < session.lastHeartbeatMs + baseFailureTimeoutMs(sessionMs);
-  }
-
-  /**
-   * Fences a hung or isolated broker. A new controller first waits for a heartbeat from every other
-   * broker, because one of them may have lost data that the unresponsive broker still has, and not
-   * have reported it yet.
-   */
-  private fenceUnresponsive(id: number): boolean {
-    const session = this.sessions.get(id);
-    if (session === undefined) return true;
-    // This controller may be the isolated node. Its record would fence a healthy broker on reconnect.
-    const { quorumContactMs, sessionMs, isOwnNodeSlow } = this.options;
-    if (isOwnNodeSlow()) return false;
-    if (this.nowMs - quorumContactMs() > baseFailureTimeoutMs(sessionMs()) / 2) return false;
-    const haveOthersReported = this.sessions.values().every((each) =>
-      each === session || each.hasSentHeartbeat
-    );
-    if (haveOthersReported) void this.fence(id, session, "broker is unresponsive");
-    return haveOthersReported;
   }
 
   /** Probes a disconnected broker until it reconnects, is found dead, or the attempts run out. */
@@ -263,13 +238,7 @@ export class BrokerHeartbeatManager implements RaftListener {
 
   private startSession(id: number, epoch: number, isConnected: boolean): void {
     const lastHeartbeatMs = this.nowMs;
-    this.sessions.set(id, {
-      epoch,
-      lastHeartbeatMs,
-      isConnected,
-      hasSentHeartbeat: isConnected,
-      isFollowing: false,
-    });
+    this.sessions.set(id, { epoch, lastHeartbeatMs, isConnected, isFollowing: false });
     if (this.timer !== null) return;
     this.lastCheckMs = this.nowMs;
     this.timer = every(this.options.clock, CHECK_INTERVAL_MS, () => this.check());

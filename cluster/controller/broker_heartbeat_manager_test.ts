@@ -24,8 +24,8 @@ class Fixture {
   failure: Error | null = null;
   /** The number of submitted operations. */
   operations = 0;
-  quorumContactAgeMs = 0;
-  isOwnNodeSlow = false;
+  /** How often a broker has become unresponsive. */
+  alarms = 0;
   probes = 0;
   readonly logger = new LogRecorder();
   readonly controller = {
@@ -39,7 +39,6 @@ class Fixture {
     clock: this.clock,
     logger: this.logger,
     sessionMs: () => SESSION_MS,
-    quorumContactMs: () => this.clock.monotonic() - this.quorumContactAgeMs,
     isConnectionRefused: (id) => {
       this.probes++;
       return Promise.resolve(this.notListening.has(id));
@@ -48,7 +47,7 @@ class Fixture {
       this.probes++;
       return this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve();
     },
-    isOwnNodeSlow: () => this.isOwnNodeSlow,
+    onUnresponsive: () => this.alarms++,
     lastLeader: () => this.lastLeader,
   });
 
@@ -194,7 +193,7 @@ Deno.test("BrokerHeartbeatManager: retries failed fencing unless leadership was 
   assertEquals(former.fenced, []);
 });
 
-Deno.test("BrokerHeartbeatManager: fences an unresponsive broker before its session times out", async () => {
+Deno.test("BrokerHeartbeatManager: reports an unresponsive broker, and fences it only when its session times out", async () => {
   const fixture = await new Fixture().activate();
   for (const id of [2, 3]) {
     fixture.heartbeat(id);
@@ -204,10 +203,16 @@ Deno.test("BrokerHeartbeatManager: fences an unresponsive broker before its sess
     fixture.manager.onFetch(3);
     await fixture.advance(500);
   }
+  assertEquals(fixture.manager.unresponsiveBrokers(), [2]);
+  assertEquals(fixture.alarms, 1);
+  await fixture.advance(SESSION_MS - 3_000);
+  assertEquals(fixture.fenced, []);
+  fixture.heartbeat(3);
+  await fixture.advance(1_000);
   assertEquals(fixture.fenced, [2]);
 });
 
-Deno.test("BrokerHeartbeatManager: a heartbeat from a broker that cannot receive does not delay fencing", async () => {
+Deno.test("BrokerHeartbeatManager: a heartbeat from a broker that cannot receive does not hide the fault", async () => {
   const fixture = await new Fixture().activate();
   for (const id of [2, 3]) {
     fixture.heartbeat(id);
@@ -217,7 +222,7 @@ Deno.test("BrokerHeartbeatManager: a heartbeat from a broker that cannot receive
   await fixture.advance(1_200);
   fixture.heartbeat(2);
   await fixture.advance(1_000);
-  assertEquals(fixture.fenced, [2]);
+  assertEquals(fixture.manager.unresponsiveBrokers(), [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a hung former leader's timeout counts from its last contact", async () => {
@@ -225,10 +230,7 @@ Deno.test("BrokerHeartbeatManager: a hung former leader's timeout counts from it
   fixture.hanging.add(2);
   fixture.lastLeader = { leaderId: 2, contactMs: fixture.clock.monotonic() - 2_000 };
   await fixture.activate();
-  assertEquals(fixture.fenced, [], "3 may have lost data that 2 has");
-  fixture.heartbeat(3);
-  await fixture.advance(300);
-  assertEquals(fixture.fenced, [2]);
+  assertEquals(fixture.manager.unresponsiveBrokers(), [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a standby controller, the local broker and a stale epoch have no session", async () => {
@@ -266,18 +268,7 @@ Deno.test("BrokerHeartbeatManager: heartbeats show that a broker is responsive o
     for (const id of [2, 3]) fixture.heartbeat(id);
     await fixture.advance(500);
   }
-  assertEquals(fixture.fenced, [2]);
-});
-
-Deno.test("BrokerHeartbeatManager: a controller that may be isolated fences no unresponsive broker", async () => {
-  const fixture = await new Fixture().activate();
-  fixture.heartbeat(3);
-  fixture.hanging.add(2);
-  for (const [ageMs, ...fenced] of [[751], [750, 2]]) {
-    fixture.quorumContactAgeMs = ageMs;
-    await fixture.advance(2_500);
-    assertEquals(fixture.fenced, fenced);
-  }
+  assertEquals(fixture.manager.unresponsiveBrokers(), [2]);
 });
 
 Deno.test("BrokerHeartbeatManager: a refused probe is ignored after a reconnection or a stop", async () => {
@@ -341,46 +332,25 @@ Deno.test("BrokerHeartbeatManager: a former controller drops its sessions, and s
   assertEquals([fixture.operations, fixture.probes], [0, probes]);
 });
 
-Deno.test("BrokerHeartbeatManager: a controller whose own node is slow fences no unresponsive broker", async () => {
-  const fixture = await new Fixture().activate();
-  fixture.heartbeat(3);
-  fixture.hanging.add(2);
-  fixture.isOwnNodeSlow = true;
-  await fixture.advance(2_500);
-  assertEquals(fixture.fenced, []);
-  fixture.isOwnNodeSlow = false;
-  await fixture.advance(500);
-  assertEquals(fixture.fenced, [2]);
-});
-
-const LOSSES: Record<string, (fixture: Fixture, id: number) => void> = {
-  "are unresponsive": (fixture, id) => fixture.hanging.add(id),
-  "refuse connections": (fixture, id) => {
-    fixture.notListening.add(id);
-    queueMicrotask(() => fixture.manager.connectionLost(id, fixture.epochOf(id)));
-  },
-};
-
-for (const [name, lose] of Object.entries(LOSSES)) {
-  Deno.test(`BrokerHeartbeatManager: brokers that ${name} are fenced early, unless most do`, async () => {
-    for (let brokerCount = 1; brokerCount <= 5; brokerCount++) {
-      // The controller is dedicated.
-      const brokers = Array.from({ length: brokerCount }, (_, i) => 11 + i);
-      for (let lostCount = 1; lostCount <= brokerCount; lostCount++) {
-        const fixture = await new Fixture(brokers).activate();
-        const lost = brokers.slice(0, lostCount);
-        const description = `${lostCount} of ${brokerCount} brokers`;
-        for (const id of brokers) fixture.heartbeat(id);
-        for (const id of lost) lose(fixture, id);
-        await fixture.advance(4_000);
-        assertEquals(fixture.fenced, lostCount > brokerCount / 2 ? [] : lost, description);
-        for (const id of brokers.slice(lostCount)) fixture.heartbeat(id);
-        await fixture.advance(SESSION_MS - 3_000);
-        assertEquals(fixture.fenced, lost, description);
-      }
+Deno.test("BrokerHeartbeatManager: brokers that refuse connections are fenced early, unless most do", async () => {
+  for (let brokerCount = 1; brokerCount <= 5; brokerCount++) {
+    // The controller is dedicated.
+    const brokers = Array.from({ length: brokerCount }, (_, i) => 11 + i);
+    for (let lostCount = 1; lostCount <= brokerCount; lostCount++) {
+      const fixture = await new Fixture(brokers).activate();
+      const lost = brokers.slice(0, lostCount);
+      const description = `${lostCount} of ${brokerCount} brokers`;
+      for (const id of brokers) fixture.heartbeat(id);
+      for (const id of lost) fixture.notListening.add(id);
+      for (const id of lost) fixture.manager.connectionLost(id, fixture.epochOf(id));
+      await fixture.advance(4_000);
+      assertEquals(fixture.fenced, lostCount > brokerCount / 2 ? [] : lost, description);
+      for (const id of brokers.slice(lostCount)) fixture.heartbeat(id);
+      await fixture.advance(SESSION_MS - 3_000);
+      assertEquals(fixture.fenced, lost, description);
     }
-  });
-}
+  }
+});
 
 Deno.test("BrokerHeartbeatManager: the first controller after a restart immediately fences a broker that is down", async () => {
   const fixture = new Fixture();

@@ -28,6 +28,7 @@ import type { RaftNode } from "../../raft/raft_node.ts";
 import type { SnapshotId } from "../../raft/log/snapshot.ts";
 import { applyInSteps, applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE, isActive, type MetadataImage } from "../image/metadata_image.ts";
+import { NO_LEADER_CHANGE } from "../image/partition_image.ts";
 import { MetadataTransaction } from "../metadata/metadata_transaction.ts";
 import { migrationOf } from "../mixed/migration.ts";
 import type { MayLead } from "../partition_change.ts";
@@ -104,6 +105,8 @@ export class Controller implements RaftListener {
   private limits = new MetadataLimits();
   private active = false;
   mayLead: MayLead | undefined;
+  /** Called for each appended batch that starts new leader epochs. */
+  onLeadersChanged: ((count: number) => void) | undefined;
   /**
    * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
    */
@@ -218,6 +221,8 @@ export class Controller implements RaftListener {
     const registrationOffsets = withRegistrations(latest.registrationOffsets, records, offset);
     this.uncommitted.push({ image: { ...image, offset }, registrationOffsets });
     this.appendCount++;
+    const leaderChanges = records.filter(changesLeader).length;
+    if (leaderChanges > 0) this.onLeadersChanged?.(leaderChanges);
     return this.lastCommit = committed;
   }
 
@@ -376,6 +381,10 @@ export class Controller implements RaftListener {
       !isActive(this.latest.image, replicaId)
     );
   }
+}
+
+function changesLeader({ type, data }: MetadataRecord): boolean {
+  return type === "PartitionChangeRecord" && data.leader !== NO_LEADER_CHANGE;
 }
 
 /**

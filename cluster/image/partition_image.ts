@@ -4,7 +4,7 @@ import type { MetadataRecordData } from "../../protocol/metadata_records/mod.ts"
 import type { PartitionImage } from "./metadata_image.ts";
 
 /** Sentinel values for unchanged fields. */
-const NO_LEADER_CHANGE = -2;
+export const NO_LEADER_CHANGE = -2;
 const NO_RECOVERY_STATE_CHANGE = -1;
 
 export function changedPartition(

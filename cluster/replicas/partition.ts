@@ -205,6 +205,7 @@ export class Partition extends Watchable {
       this.leadership ??= new Leadership(this.host, () => this.minIsr);
       this.leadership.apply(image, isNew ? this.epochStartOffset : null);
     }
+    if (this.isLeader && !this.mayHaveSuccessor) this.releaseHeldAcks();
     this.raiseHighWatermark();
     if (this.isWatermarkLagging) this.sampleWaits();
     this.notify();
@@ -587,22 +588,28 @@ export class Partition extends Watchable {
   private onAppended(endOffset: number, isAcksOne: boolean): void {
     if (this.leadership === null) return;
     const { waits } = this.leadership;
-    if (isAcksOne && !this.mayBeHandedOver) waits.onAcksOneWrite(endOffset, this.host.nowMs());
-    else {
-      waits.onAwaitedWrite(endOffset);
-      if (isAcksOne) this.heldAcksOffset = Math.max(this.heldAcksOffset, endOffset);
+    const nowMs = this.host.nowMs();
+    if (!isAcksOne) waits.onAcksAllWrite(endOffset, nowMs);
+    else if (waits.onAcksOneWrite(endOffset, this.mayHaveSuccessor, nowMs)) {
+      this.heldAcksOffset = Math.max(this.heldAcksOffset, endOffset);
     }
     this.sampleWaits();
   }
 
-  /**
-   * Whether this leader is slow, and has not reported the partition as one that it must keep. It may have a
-   * successor already, so it acknowledges nothing that is not replicated.
-   */
-  private get mayBeHandedOver(): boolean {
-    const { leadership, host, log } = this;
-    return leadership !== null && host.demotedId === host.nodeId && this.hasMinIsr &&
-      !leadership.waits.hasAcksOneWrites(log.highWatermark, host.nowMs());
+  /** The controller replaces a leader early only if the ISR can commit and has a follower. */
+  private get mayHaveSuccessor(): boolean {
+    return this.hasMinIsr && this.isrSize > 1;
+  }
+
+  /** Held writes with acks=1 would otherwise wait for an ISR that cannot commit them. */
+  private releaseHeldAcks(): void {
+    this.leadership?.waits.onEarlyAck(this.heldAcksOffset);
+    this.heldAcksOffset = 0;
+  }
+
+  /** See `PartitionWaits.offerMove`. Returns false if this broker is not the leader. */
+  offerMove(): boolean {
+    return this.leadership?.waits.offerMove(this.log.highWatermark, this.host.nowMs()) ?? false;
   }
 
   private skippedAppend(): AppendInfo {

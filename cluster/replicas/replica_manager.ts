@@ -86,7 +86,7 @@ export class ReplicaManager {
     config.onChange(() => this.reconfigureAll());
     this.logConfigs = new TopicLogConfigs(config, () => this.image);
     this.directories = new ReplicaDirectories(options, (old, log) => this.replaceLog(old, log));
-    this.replication = new Replication(options, () => this.image, () => this.byLog.values());
+    this.replication = new Replication(options, () => this.image, this.byLog);
     this.resignations = new IsrRemovals(options);
     this.repairs = new ReplicaRepairs({
       ...options,

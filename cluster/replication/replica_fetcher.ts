@@ -17,6 +17,7 @@ import type { Scheduler } from "../../lib/async/scheduler.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/steps.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ResponseBuffer } from "../../peers/response_buffer.ts";
+import { hasMovableMark } from "../../protocol/data/movable_mark.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
@@ -24,7 +25,8 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
-import { DELAYED_MS } from "../slow_broker/rules.ts";
+import { FetchDelay } from "../slow_broker/fetch_delay.ts";
+import { RECENT_WRITE_MS } from "../slow_broker/rules.ts";
 import { Backoff, Backoffs } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStartOffset, hasUnverifiableRecords, truncationOffset } from "./follower_log.ts";
@@ -105,6 +107,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   /** Partitions whose log start offset is being checkpointed. */
   private readonly pendingStarts = new Set<FollowedPartition>();
   private readonly warning: RateLimitedWarning;
+  readonly fetchDelay = new FetchDelay();
 
   constructor(private readonly options: ReplicaFetcherOptions) {
     const { clock, logger, config } = options;
@@ -133,6 +136,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     const followed = this.followed.get(partition);
     if (followed === undefined) return;
     this.followed.delete(partition);
+    if (this.followed.size === 0) this.fetchDelay.reset();
     this.delayed.delete(followed);
     this.unwritten.delete(followed);
     this.pendingStarts.delete(followed);
@@ -160,6 +164,12 @@ export class ReplicaFetcher implements PartitionWatcher {
     // A lag of 0 is trusted only for a fetching ISR member, because the known high watermark may be outdated.
     const isInIsr = partition.image!.isr.includes(this.options.nodeId);
     return isInIsr && !this.delayed.has(followed) ? 0 : null;
+  }
+
+  /** Whether the leader has offered a move of the partition with its latest records, and recently. */
+  isMoveOffered(partition: Partition): boolean {
+    const offeredMs = this.followed.get(partition)?.moveOfferedMs ?? -Infinity;
+    return this.options.clock.monotonic() - offeredMs < RECENT_WRITE_MS;
   }
 
   private isFollowing(followed: FollowedPartition): boolean {
@@ -271,7 +281,7 @@ export class ReplicaFetcher implements PartitionWatcher {
       const maxWaitMs = isFirst
         ? 0
         : Math.min(config.number("replica.fetch.wait.max.ms"), waitMsMax);
-      const dueMs = clock.monotonic() + maxWaitMs;
+      this.fetchDelay.onRequest(clock.monotonic() + maxWaitMs);
       const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
         maxWaitMs,
@@ -279,7 +289,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         maxBytes: config.number("replica.fetch.response.max.bytes"),
         ...request,
       });
-      if (clock.monotonic() - dueMs >= DELAYED_MS) onSlowFetch?.();
+      if (this.fetchDelay.onResponse(clock.monotonic())) onSlowFetch?.();
       await this.responseQueue.run(() => this.handleResponse(response, number));
       const records = response.responses[0]?.partitions[0]?.records;
       if (records) ResponseBuffer.release(records);
@@ -402,8 +412,11 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       const hasGrown = partition.appendFetched(data);
       if (log.logStartOffset !== followed.durableStartOffset) this.pendingStarts.add(followed);
-      if (hasGrown) this.unflushed.add(partition);
-      else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
+      if (hasGrown) {
+        this.unflushed.add(partition);
+        const isOffered = hasMovableMark(data.unknownTaggedFields);
+        followed.moveOfferedMs = isOffered ? this.options.clock.monotonic() : -Infinity;
+      } else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       if (this.isThrottled(followed)) this.pauseWhileThrottled(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);
       else this.session.put(followed);

@@ -3,6 +3,7 @@
  */
 import type { Steps } from "../../lib/async/steps.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
+import type { SlowLeader } from "../../protocol/wait_report.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { FollowerChecks, type FollowerChecksOptions } from "./follower_checks.ts";
@@ -64,6 +65,20 @@ export class ReplicaFetchers {
       yield;
     }
     return max > 0 || isComplete ? max : null;
+  }
+
+  slowLeaders(): SlowLeader[] {
+    const nowMs = this.options.clock.monotonic();
+    const slow: SlowLeader[] = [];
+    for (const [brokerId, { fetchDelay }] of this.fetchers) {
+      if (fetchDelay.isSlow(nowMs)) slow.push({ brokerId, isSilent: fetchDelay.isSilent(nowMs) });
+    }
+    return slow;
+  }
+
+  /** See `ReplicaFetcher.isMoveOffered`. */
+  isMoveOffered(partition: Partition): boolean {
+    return this.sources.get(partition)?.isMoveOffered(partition) ?? false;
   }
 
   private fetcherOf(leaderId: number): ReplicaFetcher {

@@ -87,12 +87,13 @@ export class Replication implements PartitionHost {
   /** The brokers on other machines, cached for one set of registrations. */
   private otherMachines: { of: MetadataImage["brokers"]; ids: ReadonlySet<number> } | null = null;
 
-  /** @param partitions Returns all partitions with an open local log. */
+  /** @param partitionsByLog All partitions with an open local log. */
   constructor(
     private readonly options: ReplicationOptions,
     private readonly image: () => MetadataImage,
-    partitions: () => Iterable<Partition>,
+    partitionsByLog: ReadonlyMap<PartitionLog, Partition>,
   ) {
+    const partitions = () => partitionsByLog.values();
     this.nodeId = options.nodeId;
     this.scans = new PartitionScans(options.scheduler, partitions);
     this.proposals = new IsrProposals(options);
@@ -113,7 +114,9 @@ export class Replication implements PartitionHost {
     this.waits = new WaitReporter({
       ...options,
       links: options.links ?? NO_LINKS,
+      leaders: this.fetchers,
       partitions,
+      partitionCount: () => partitionsByLog.size,
       isFetching: (id) =>
         this.contacts.hasFetchedSince(id, this.nowMs() - this.failureTimeoutMs(id)),
       lastProgressMs: (id) => this.contacts.lastProgressMs(id),

@@ -1,39 +1,70 @@
-/** What a leader knows about the writes to one partition that are not replicated yet. */
+/**
+ * What a leader knows about the writes to one partition that are not replicated yet, and whether it may
+ * therefore be replaced early (ADR 69).
+ *
+ * A leader that hangs cannot say that it has acknowledged records which only it has. So it offers a move in
+ * advance, while it has no such records. Until the offer has expired, it acknowledges nothing uncommitted.
+ */
+import { RECENT_WRITE_MS } from "./rules.ts";
 import { WaitTimer } from "./wait_timer.ts";
 
-/** A producer with acks=1 that has written within this time is likely to write again. */
-const ACKS_ONE_MEMORY_MS = 10_000;
+/**
+ * A follower repeats an offer for `RECENT_WRITE_MS`. The rest allows for the delivery of the offer and of
+ * the follower's report, and for the election.
+ */
+const OFFER_MS = 2 * RECENT_WRITE_MS;
 
 export class PartitionWaits {
   /** The end offset of the last write that waits for the ISR. */
   awaitedOffset = 0;
   readonly flush = new WaitTimer();
-  private acksOneOffset = 0;
+  private acksAllMs = -Infinity;
   private acksOneMs = -Infinity;
+  /** The end offset of the last write that was acknowledged before it was committed. */
+  private earlyAckOffset = 0;
+  private offeredMs = -Infinity;
+
+  onAcksAllWrite(endOffset: number, nowMs: number): void {
+    this.acksAllMs = nowMs;
+    this.onAwaitedWrite(endOffset);
+  }
+
+  /** Returns whether the write must be committed before it is acknowledged. */
+  onAcksOneWrite(endOffset: number, canCommit: boolean, nowMs: number): boolean {
+    this.acksOneMs = nowMs;
+    const isHeld = canCommit && nowMs - this.offeredMs < OFFER_MS;
+    if (isHeld) this.onAwaitedWrite(endOffset);
+    else this.onEarlyAck(endOffset);
+    return isHeld;
+  }
 
   /** A duplicate of an earlier write ends below the latest one. */
-  onAwaitedWrite(endOffset: number): void {
+  private onAwaitedWrite(endOffset: number): void {
     this.awaitedOffset = Math.max(this.awaitedOffset, endOffset);
   }
 
-  /** Records a write that is acknowledged before it is replicated. */
-  onAcksOneWrite(endOffset: number, nowMs: number): void {
-    this.acksOneOffset = Math.max(this.acksOneOffset, endOffset);
-    this.acksOneMs = nowMs;
+  onEarlyAck(endOffset: number): void {
+    this.earlyAckOffset = Math.max(this.earlyAckOffset, endOffset);
   }
 
-  /** Whether an election could lose records that this leader has acknowledged, or is about to. */
-  hasAcksOneWrites(highWatermark: number, nowMs: number): boolean {
-    return highWatermark < this.acksOneOffset || nowMs - this.acksOneMs < ACKS_ONE_MEMORY_MS;
+  /** Offers a move if the partition is being written, and only with acks=all. Returns whether it did. */
+  offerMove(highWatermark: number, nowMs: number): boolean {
+    const isWritten = highWatermark < this.awaitedOffset ||
+      nowMs - this.acksAllMs < RECENT_WRITE_MS;
+    const hasAcksOneWrites = highWatermark < this.earlyAckOffset ||
+      nowMs - this.acksOneMs < RECENT_WRITE_MS;
+    if (!isWritten || hasAcksOneWrites) return false;
+    this.offeredMs = nowMs;
+    return true;
   }
 
   /**
    * Starts a leader epoch. The inherited records count as awaited, because consumers and coordinators
-   * wait for their commit. The acks=1 offset is capped, because the log may have been truncated.
+   * wait for their commit. The other offset is capped, because the log may have been truncated.
    */
   startEpoch(startOffset: number): void {
     this.awaitedOffset = startOffset;
-    this.acksOneOffset = Math.min(this.acksOneOffset, startOffset);
+    this.earlyAckOffset = Math.min(this.earlyAckOffset, startOffset);
     this.flush.reset();
   }
 }

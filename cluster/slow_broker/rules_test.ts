@@ -23,6 +23,14 @@ Deno.test("canSpare() keeps min.insync.replicas and a majority of the replicas",
       expected: false,
     },
     {
+      reason: "two of three remain, and a fourth is being added",
+      replicas: [1, 2, 3, 4],
+      addingReplicas: [4],
+      isr: three,
+      minIsr: 2,
+      expected: true,
+    },
+    {
       reason: "three of five remain",
       replicas: [1, 2, 3, 4, 5],
       isr: [1, 2, 3, 4],
@@ -31,7 +39,11 @@ Deno.test("canSpare() keeps min.insync.replicas and a majority of the replicas",
     },
   ];
   for (const { reason, minIsr, expected, ...partition } of cases) {
-    assertEquals(canSpare(partition, 2, minIsr, noRack), expected, reason);
+    assertEquals(
+      canSpare({ addingReplicas: [], ...partition }, 2, minIsr, noRack),
+      expected,
+      reason,
+    );
   }
 });
 
@@ -40,7 +52,12 @@ Deno.test("canSpare() allows a shrink unless it may leave one rack of several", 
   fc.assert(
     fc.property(fc.array(rack, { minLength: 3, maxLength: 5 }), (racks) => {
       const replicas = [...racks.keys()];
-      const isSpare = canSpare({ replicas, isr: replicas }, 0, 1, (id) => racks[id]);
+      const isSpare = canSpare(
+        { replicas, addingReplicas: [], isr: replicas },
+        0,
+        1,
+        (id) => racks[id],
+      );
       const remaining = new Set(racks.slice(1).filter((each) => each !== null));
       if (remaining.size > 1 || new Set(racks).size === 1) assert(isSpare);
       else if (racks[0] === null || !remaining.has(racks[0])) assert(!isSpare);

@@ -4,6 +4,7 @@
  */
 import type { SlowBroker, WaitReport } from "../../protocol/wait_report.ts";
 import { isActive, type MetadataImage } from "../image/metadata_image.ts";
+import { Cooldown } from "./cooldown.ts";
 import { DELAYED_MS, LATE_MS } from "./rules.ts";
 import { explains, involves, isBroken, type Link, reporterOf, SlowLinks } from "./slow_links.ts";
 
@@ -23,14 +24,11 @@ const RELAPSE_MEMORY_MS = 300_000;
  */
 const DISPUTE_MS_MAX = 10_000;
 
-/** No broker is named for this long after a withdrawal. */
-const WITHDRAWAL_BACKOFF_MS = 60_000;
-
 /**
- * A leader is named on its own report at most this often. It may merely be overloaded, and its successor
- * would then look just as slow.
+ * A leader reports a wait well before it is late. If its first report is late already, it has just
+ * reconnected, and the reports of the other brokers may be about to arrive.
  */
-const SELF_REPORT_INTERVAL_MS = 300_000;
+const FIRST_REPORT_GRACE_MS = 400;
 
 interface Decision {
   readonly id: number;
@@ -41,8 +39,6 @@ interface Decision {
   hasBrokenLink: boolean;
   losesLeadership: boolean;
   hasLostLeadership: boolean;
-  /** Whether only the broker itself has reported a delay. */
-  isSelfReported: boolean;
   lastLateMs: number;
   /** Since when links between other brokers have been late, or null. */
   disputedSinceMs: number | null;
@@ -52,7 +48,9 @@ interface PastDecision extends Pick<Decision, "brokerEpoch" | "probationMs"> {
   readonly endMs: number;
 }
 
-export interface DetectorEvents {
+export interface DetectorOptions {
+  /** Whether a reassignment copies to the broker at full speed, which delays its other fetches. */
+  isCopyTarget(id: number): boolean;
   onDetected(id: number, why: string): void;
   onCleared(id: number, why: string): void;
 }
@@ -60,23 +58,16 @@ export interface DetectorEvents {
 const isLate = ({ currentMs, hasStalled }: Link): boolean =>
   currentMs >= (hasStalled ? LATE_MS : BUSY_MS_MAX);
 
-/** Whether another broker has seen more than the short delays that a busy leader also causes. */
-const confirms = (link: Link, id: number): boolean =>
-  reporterOf(link) !== id && (link.hasStalled || link.longestMs >= LATE_MS);
-
 const isFlush = ({ leader, follower }: Link): boolean => leader === follower;
 
 export class SlowBrokerDetector {
   readonly links = new SlowLinks();
+  readonly cooldown = new Cooldown();
   private decision: Decision | null = null;
   /** At most one per broker. */
   private readonly pastDecisions = new Map<number, PastDecision>();
-  private backoffEndMs = -Infinity;
-  private selfReportedMs = -Infinity;
-  /** The broker that was last named on its own report, or null if another has since reported itself. */
-  private onlySelfReporter: number | null = null;
 
-  constructor(private readonly events: DetectorEvents) {}
+  constructor(private readonly options: DetectorOptions) {}
 
   /** Whether `check` has nothing to do until the next report. */
   get isIdle(): boolean {
@@ -109,8 +100,14 @@ export class SlowBrokerDetector {
     // Older reports can only confirm or dispute a decision, because their waits may have ended.
     const current = links.filter((link) => reporterOf(link) === sender);
     const late = current.filter(isLate).sort((a, b) => b.currentMs - a.currentMs).at(0);
-    const mayDecide = nowMs >= this.backoffEndMs && this.links.isEstablished(sender);
-    if (late !== undefined && mayDecide) this.decide(late, links, image, nowMs);
+    for (const { leader, follower, currentMs } of current) {
+      if (currentMs >= DELAYED_MS) this.cooldown.onDelay(leader, follower, nowMs);
+    }
+    for (const { brokerId, isSilent } of report.slowLeaders) {
+      if (isSilent && isActive(image, brokerId)) this.cooldown.onDelay(brokerId, sender, nowMs);
+    }
+    const isEstablished = this.links.reportedForMs(sender) >= FIRST_REPORT_GRACE_MS;
+    if (late !== undefined && isEstablished) this.decide(late, links, image, nowMs);
     if (this.decision !== null) this.update(this.decision, current, links, nowMs);
     this.check(image, nowMs);
   }
@@ -127,7 +124,7 @@ export class SlowBrokerDetector {
     if (image.brokers.get(id)?.epoch !== brokerEpoch) this.clear("it has restarted", nowMs);
     else if (nowMs - lastLateMs >= probationMs) this.clear("it no longer delays writes", nowMs);
     else if (nowMs - (decision.disputedSinceMs ?? nowMs) >= DISPUTE_MS_MAX) {
-      this.backoffEndMs = nowMs + WITHDRAWAL_BACKOFF_MS;
+      this.cooldown.onOverload(nowMs);
       this.clear("other brokers are slow too", nowMs);
     }
   }
@@ -135,18 +132,14 @@ export class SlowBrokerDetector {
   private decide(late: Link, links: readonly Link[], image: MetadataImage, nowMs: number): void {
     const id = this.findCause(late, links);
     if (id === null || id === this.decision?.id) return;
-    const own = links.filter((link) => involves(link, id));
-    const isBusyLeader = late.leader === id && !late.hasStalled;
-    const isSelfReported = !own.some((link) => isBroken(link) || confirms(link, id));
-    if (isBusyLeader || (isSelfReported && !this.admitSelfReport(id, nowMs))) return;
+    if (!this.cooldown.allows(id, nowMs) || !this.isFault(id, late)) return;
     if (this.decision !== null) this.clear(`broker ${id} is the cause`, nowMs);
     const brokerEpoch = image.brokers.get(id)!.epoch;
-    const why = describeFault(id, own);
+    const why = describeFault(id, links.filter((link) => involves(link, id)));
     this.decision = {
       id,
       brokerEpoch,
       why,
-      isSelfReported,
       sinceMs: nowMs,
       lastLateMs: nowMs,
       probationMs: this.probationMs(id, brokerEpoch, nowMs),
@@ -155,19 +148,16 @@ export class SlowBrokerDetector {
       hasLostLeadership: false,
       disputedSinceMs: null,
     };
-    this.events.onDetected(id, why);
+    this.options.onDetected(id, why);
   }
 
-  /**
-   * Returns whether a broker may be named on its own report. The same broker may be named again early if
-   * its successor has reported no delay, because the load was then not the cause.
-   */
-  private admitSelfReport(id: number, nowMs: number): boolean {
-    const isDue = nowMs - this.selfReportedMs >= SELF_REPORT_INTERVAL_MS;
-    const isAdmitted = isDue || id === this.onlySelfReporter;
-    this.onlySelfReporter = isAdmitted ? id : null;
-    if (isAdmitted) this.selfReportedMs = nowMs;
-    return isAdmitted;
+  /** Whether a late link shows a fault of this one of its ends, rather than load or a fault of its peers. */
+  private isFault(id: number, late: Link): boolean {
+    if (isBroken(late)) return true;
+    // No other broker can observe a disk.
+    if (isFlush(late)) return late.hasStalled;
+    if (late.follower === id) return !this.options.isCopyTarget(id);
+    return late.hasStalled && this.links.witnessesOf(id).length > 0;
   }
 
   /** Returns the end of a late link that explains all other delays, or null. */
@@ -207,19 +197,17 @@ export class SlowBrokerDetector {
     const hasSlowDisk = delayed.some((link) => isFlush(link) && link.longestMs >= LATE_MS);
     // Delays between just two brokers do not show which is at fault, so wait for evidence from a third.
     const isSettled = peersOf(id, delayed).length > 1 || nowMs - decision.sinceMs >= LATE_MS;
-    decision.losesLeadership ||= hasSlowDisk || (delayed.length > 1 && isSettled);
+    // The waits that a pause has caused are reported for up to a second after its end.
+    const isRunning = this.links.reportedForMs(id) >= LATE_MS;
+    decision.losesLeadership ||= isRunning && (hasSlowDisk || (delayed.length > 1 && isSettled));
     if (own.some((link) => link.longestMs >= LATE_MS)) decision.why = describeFault(id, own);
-    if (decision.isSelfReported && own.some((link) => confirms(link, id))) {
-      decision.isSelfReported = false;
-      this.selfReportedMs = -Infinity;
-    }
   }
 
   private clear(why: string, nowMs: number): void {
     const { id, brokerEpoch, probationMs } = this.decision!;
     this.decision = null;
     this.pastDecisions.set(id, { brokerEpoch, probationMs, endMs: nowMs });
-    this.events.onCleared(id, why);
+    this.options.onCleared(id, why);
   }
 }
 

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import type { Wait } from "../../protocol/wait_report.ts";
+import type { SlowLeader, Wait } from "../../protocol/wait_report.ts";
 import { TestController } from "../testing/test_controller.ts";
 import { busy, past, stalled, waitReport } from "../testing/wait_reports.ts";
 import { SlowBrokerDetector } from "./slow_broker_detector.ts";
@@ -12,10 +12,23 @@ type Waits = Readonly<Record<number, readonly Wait[]>>;
 const SLOW_FOLLOWER: Waits = { 1: [stalled(3, 1_000)], 2: [stalled(3, 1_000)] };
 const STALLED_LEADER: Waits = { 1: [stalled(2, 1_000), stalled(3, 1_000)] };
 
+function slowLeadersOf(follower: number, waits: Waits): SlowLeader[] {
+  return Object.entries(waits)
+    .filter(([, each]) =>
+      each.some(({ brokerId, hasStalled }) => brokerId === follower && hasStalled)
+    )
+    .map(([leader]) => ({ brokerId: Number(leader), isSilent: false }))
+    .filter(({ brokerId }) => brokerId !== follower);
+}
+
 class Fixture {
   readonly cluster = new TestController({ brokers: [1, 2, 3] });
   readonly cleared: string[] = [];
+  copyTarget: number | null = null;
+  /** Whether the followers report the fetches that a stalled leader delays. */
+  hasWitnesses = true;
   readonly detector = new SlowBrokerDetector({
+    isCopyTarget: (id) => id === this.copyTarget,
     onDetected: () => {},
     onCleared: (_, why) => this.cleared.push(why),
   });
@@ -27,8 +40,9 @@ class Fixture {
     for (const endMs = this.nowMs + durationMs; this.nowMs < endMs;) {
       this.nowMs += REPORT_MS;
       for (const id of image.brokers.keys()) {
-        const report = waitReport({ waits: waits[id] ?? [] });
-        const hasNews = id in waits || detector.slowBrokerId !== null;
+        const slowLeaders = this.hasWitnesses ? slowLeadersOf(id, waits) : [];
+        const report = waitReport({ waits: waits[id] ?? [], slowLeaders });
+        const hasNews = id in waits || slowLeaders.length > 0 || detector.slowBrokerId !== null;
         if (hasNews) detector.report(id, report, image, this.nowMs);
       }
       detector.check(image, this.nowMs);
@@ -94,6 +108,7 @@ const DECISIONS: { reason: string; waits: Waits; id: number | null; losesLeaders
 for (const { reason, waits, id, losesLeadership = false } of DECISIONS) {
   Deno.test(`SlowBrokerDetector: names ${id === null ? "no broker" : "one"} if ${reason}`, () => {
     const fixture = new Fixture();
+    assertEquals(fixture.run(waits), id);
     assertEquals(fixture.run(waits), id);
     assertEquals(fixture.detector.losesLeadership, losesLeadership);
   });
@@ -181,24 +196,36 @@ Deno.test("SlowBrokerDetector: withdraws for a minute if other brokers stay late
   assertEquals(fixture.run(SLOW_FOLLOWER), 3);
 });
 
-Deno.test("SlowBrokerDetector: a leader's own report counts once in five minutes, unless another confirms it", () => {
-  for (const isConfirmed of [false, true]) {
-    const fixture = new Fixture();
-    const successor = { 2: [stalled(1, 1_000), stalled(3, 1_000)] };
-    assertEquals(fixture.run(STALLED_LEADER), 1);
-    if (isConfirmed) fixture.run({ 2: [stalled(1, 300)] });
-    fixture.measureProbationMs();
-    assertEquals(fixture.run(successor, 280_000), isConfirmed ? 2 : null);
-    assertEquals(fixture.run(successor, 20_000), 2);
-  }
+Deno.test("SlowBrokerDetector: a leader's own report needs a witness, unless it is about its disk", () => {
+  const fixture = new Fixture();
+  fixture.hasWitnesses = false;
+  assertEquals(fixture.run(STALLED_LEADER, 10_000), null);
+  assertEquals(fixture.run({ 1: [stalled(1, 1_000)] }), 1);
 });
 
-Deno.test("SlowBrokerDetector: a leader's own report counts again if its successor was not late", () => {
-  for (const isSuccessorLate of [false, true]) {
-    const fixture = new Fixture();
-    fixture.run(STALLED_LEADER);
-    if (isSuccessorLate) fixture.run({ 2: [stalled(2, 1_000)] });
-    fixture.measureProbationMs();
-    assertEquals(fixture.run(STALLED_LEADER), isSuccessorLate ? null : 1);
+Deno.test("SlowBrokerDetector: a pause that has ended moves no leadership", () => {
+  const fixture = new Fixture();
+  const { detector, cluster: { image } } = fixture;
+  for (let nowMs = 0; nowMs < 5_000; nowMs += REPORT_MS) {
+    const wait = nowMs <= 2_500 ? stalled(3, 300 + nowMs) : past(3, 2_800);
+    for (const id of [1, 2]) detector.report(id, waitReport({ waits: [wait] }), image, nowMs);
+    if (nowMs >= 2_000) detector.report(3, waitReport(), image, nowMs);
   }
+  assertEquals(detector.slowBrokerId, 3);
+  assertEquals(detector.losesLeadership, false);
+});
+
+Deno.test("SlowBrokerDetector: the target of an unthrottled copy is named only for its disk", () => {
+  const fixture = new Fixture();
+  fixture.copyTarget = 3;
+  assertEquals(fixture.run(SLOW_FOLLOWER, 10_000), null);
+  assertEquals(fixture.run({ 3: [stalled(3, 1_000)] }), 3);
+});
+
+Deno.test("SlowBrokerDetector: a successor is not named while it stays late after an early move", () => {
+  const fixture = new Fixture();
+  const successor = { 2: [stalled(1, 1_000), stalled(3, 1_000)] };
+  fixture.detector.cooldown.onEarlyMove([1], 0);
+  assertEquals(fixture.run(successor, 299_000), null);
+  assertEquals(fixture.run(successor, 2_000), 2);
 });

@@ -5,12 +5,6 @@ import { isNegligible, LATE_MS } from "./rules.ts";
 /** A broker repeats its report twice per second for as long as it applies. */
 const REPORT_AGE_MS_MAX = 3_000;
 
-/**
- * A leader reports a wait well before it is late. If its first report is late already, it has just
- * reconnected, and the reports of the other brokers may be about to arrive.
- */
-const FIRST_REPORT_GRACE_MS = 400;
-
 /** A broker counts as recently unreachable for this long. */
 const UNREACHABLE_MEMORY_MS = 300_000;
 
@@ -68,10 +62,26 @@ export class SlowLinks {
     }
   }
 
-  /** Whether the sender has reported for long enough that the other brokers had time to do so too. */
-  isEstablished(sender: number): boolean {
+  /** Returns for how long the sender has reported without interruption, or 0. */
+  reportedForMs(sender: number): number {
     const report = this.reports.get(sender);
-    return report !== undefined && report.receivedMs - report.sinceMs >= FIRST_REPORT_GRACE_MS;
+    return report === undefined ? 0 : report.receivedMs - report.sinceMs;
+  }
+
+  /** Returns the other brokers whose latest report shows a delay of this one, as a leader or a follower. */
+  witnessesOf(id: number): number[] {
+    const accuses = ({ waits, slowLeaders, unreachable }: WaitReport) =>
+      unreachable.includes(id) || slowLeaders.some(({ brokerId }) => brokerId === id) ||
+      waits.some(({ brokerId }) => brokerId === id);
+    return [...this.reports]
+      .filter(([sender, report]) => sender !== id && accuses(report))
+      .map(([sender]) => sender);
+  }
+
+  /** Returns the leaders from which a follower gets no response. */
+  silentLeaders(): number[] {
+    const slowLeaders = [...this.reports.values()].flatMap(({ slowLeaders }) => slowLeaders);
+    return slowLeaders.filter(({ isSilent }) => isSilent).map(({ brokerId }) => brokerId);
   }
 
   expire(nowMs: number): void {

@@ -12,6 +12,7 @@ import {
 import {
   decodeWaitReport,
   encodeWaitResponse,
+  type SlowLeader,
   type WaitReport,
   type WaitResponse,
 } from "../../protocol/wait_report.ts";
@@ -42,6 +43,8 @@ class Fixture {
   roundTripMs = 0;
   isFetching = true;
   sweeps = 0;
+  slowLeaders: SlowLeader[] = [];
+  partitionCount = 1;
 
   constructor(configs: Record<string, string> = {}) {
     const { host, partition, test: { clock } } = this.leader;
@@ -53,7 +56,9 @@ class Fixture {
       logger: silentLog,
       scheduler: new Scheduler(clock, inNextIteration),
       links: { unreachableBrokers: () => this.unreachable, roundTripMs: () => this.roundTripMs },
+      leaders: { slowLeaders: () => this.slowLeaders, isMoveOffered: () => true },
       partitions: () => [partition],
+      partitionCount: () => this.partitionCount,
       isFetching: () => this.isFetching,
       lastProgressMs: (id) => host.lastProgressMs.get(id) ?? -Infinity,
       alterPartition: (request) => {
@@ -166,15 +171,44 @@ Deno.test("WaitReporter: a follower that acknowledges other partitions has not s
   assertEquals(stalled.map(({ brokerId }) => brokerId), [3]);
 });
 
-Deno.test("WaitReporter: a slow leader lists a partition for ten seconds after an acks=1 write", async () => {
+Deno.test("WaitReporter: a slow leader lists a partition for ten seconds after an acks=all write", async () => {
+  for (const slowId of [1, 2]) {
+    const fixture = new Fixture();
+    fixture.response = demoting(slowId);
+    fixture.write([2, 3]);
+    fixture.reporter.requestReport();
+    await fixture.advance(9_900);
+    assertEquals(fixture.reports.at(-1)!.movablePartitions.length, slowId === 1 ? 1 : 0);
+    await fixture.advance(1_000);
+    assertEquals(fixture.reports.at(-1)!.movablePartitions, []);
+  }
+});
+
+Deno.test("WaitReporter: any leader lists a partition in which an acks=all write is delayed", async () => {
   const fixture = new Fixture();
-  fixture.response = demoting(1);
-  fixture.write([2, 3], ACKS_ONE);
-  fixture.reporter.requestReport();
-  await fixture.advance(9_900);
-  assertEquals(fixture.reports.at(-1)!.acksOnePartitions?.length, 1);
-  await fixture.advance(1_000);
-  assertEquals(fixture.reports.at(-1)!.acksOnePartitions, []);
+  fixture.write([]);
+  await fixture.advance(400);
+  const { delayedPartitions, movablePartitions } = fixture.reports[0];
+  assertEquals(movablePartitions.length, 1);
+  assertEquals(movablePartitions, delayedPartitions);
+});
+
+Deno.test("WaitReporter: a follower lists a partition only while its leader is silent", async () => {
+  const cases = [
+    { slowLeader: { brokerId: 2, isSilent: true }, isListed: true },
+    { slowLeader: { brokerId: 2, isSilent: false }, isListed: false },
+    { slowLeader: { brokerId: 3, isSilent: true }, isListed: false },
+  ];
+  for (const { slowLeader, isListed } of cases) {
+    const fixture = new Fixture();
+    fixture.leader.apply({ leader: 2, leaderEpoch: 1 });
+    fixture.slowLeaders = [slowLeader];
+    fixture.reporter.checkLinks();
+    await fixture.advance(TICK_MS);
+    const [{ slowLeaders, movablePartitions }] = fixture.reports;
+    assertEquals(slowLeaders.map(({ brokerId }) => brokerId), [slowLeader.brokerId]);
+    assertEquals(movablePartitions.map(({ leaderEpoch }) => leaderEpoch), isListed ? [1] : []);
+  }
 });
 
 Deno.test("WaitReporter: with acks=1, only a follower that makes no progress is reported", async () => {
@@ -185,7 +219,7 @@ Deno.test("WaitReporter: with acks=1, only a follower that makes no progress is 
     await fixture.advance(TICK_MS);
   }
   assertEquals(Object.keys(fixture.waits), ["3"]);
-  assertEquals(fixture.reports.at(-1)!.acksOnePartitions?.map(({ index }) => index), [0]);
+  assertEquals(fixture.reports.at(-1)!.movablePartitions, []);
 });
 
 Deno.test("WaitReporter: a follower that is still opening the partition is not reported", async () => {
@@ -228,16 +262,24 @@ Deno.test("WaitReporter: removes a follower only if it is demoted and the others
   }
 });
 
-Deno.test("WaitReporter: after eight removals, removes a demoted follower from the idle ISRs too", async () => {
-  const fixture = new Fixture();
-  fixture.response = demoting(3);
-  fixture.write([2]);
-  await fixture.advance(400);
-  for (let removals = 1; removals <= 8; removals++) {
-    await fixture.advance(TICK_MS);
-    assertEquals(fixture.leader.proposedIsrs.length, removals);
-    assertEquals(fixture.sweeps, removals < 8 ? 0 : 1);
-    fixture.leader.host.proposed.at(-1)!.rejected("INELIGIBLE_REPLICA");
+Deno.test("WaitReporter: removes a demoted follower from the idle ISRs only after a share of all ISRs", async () => {
+  for (
+    const { partitionCount, needed } of [{ partitionCount: 1, needed: 8 }, {
+      partitionCount: 2_000,
+      needed: 20,
+    }]
+  ) {
+    const fixture = new Fixture();
+    fixture.partitionCount = partitionCount;
+    fixture.response = demoting(3);
+    fixture.write([2]);
+    await fixture.advance(400);
+    for (let removals = 1; removals <= needed; removals++) {
+      await fixture.advance(TICK_MS);
+      assertEquals(fixture.leader.proposedIsrs.length, removals);
+      assertEquals(fixture.sweeps, removals < needed ? 0 : 1);
+      fixture.leader.host.proposed.at(-1)!.rejected("INELIGIBLE_REPLICA");
+    }
   }
 });
 

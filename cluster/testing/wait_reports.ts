@@ -17,5 +17,12 @@ export function past(brokerId: number, waitMs: number): Wait {
 }
 
 export function waitReport(fields: Partial<WaitReport> = {}): WaitReport {
-  return { unreachable: [], waits: [], delayedPartitions: [], acksOnePartitions: [], ...fields };
+  return {
+    unreachable: [],
+    waits: [],
+    slowLeaders: [],
+    delayedPartitions: [],
+    movablePartitions: [],
+    ...fields,
+  };
 }

@@ -3,8 +3,8 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { type Clock, every, type Timer } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import type {
-  DelayedPartition,
   NewLeader,
+  ReportedPartition,
   SlowBroker,
   WaitReport,
   WaitResponse,
@@ -16,12 +16,21 @@ import { SlowBrokerDetector } from "../../slow_broker/slow_broker_detector.ts";
 import { requireBroker } from "../brokers.ts";
 import type { Controller } from "../controller.ts";
 import { isNotController } from "../operation.ts";
-import { Handover, handOver } from "./slow_leaders.ts";
+import { Bypass } from "./bypass.ts";
+import { isCopyTarget } from "./copy_targets.ts";
+import { actEarly, type EarlyAction } from "./early_action.ts";
+import { Handover } from "./handover.ts";
 
 const CHECK_INTERVAL_MS = 500;
 
 export interface SlowBrokerManagerOptions {
-  readonly controller: Pick<Controller, "inspect" | "read" | "submitUnconfirmed" | "mayLead">;
+  readonly nodeId: number;
+  readonly controller: Pick<
+    Controller,
+    "inspect" | "read" | "submitUnconfirmed" | "mayLead" | "onLeadersChanged"
+  >;
+  /** Returns the brokers from which this controller gets neither requests nor responses. */
+  readonly unresponsiveBrokers: () => readonly number[];
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -30,15 +39,19 @@ export interface SlowBrokerManagerOptions {
 export class SlowBrokerManager implements RaftListener {
   private detector = this.newDetector();
   private timer: Timer | null = null;
-  /** Settles once the handover in progress is committed or has failed. */
-  private handover: Promise<void> | null = null;
+  /** Settles once the actions in progress are committed or have failed. */
+  private acting: Promise<void> | null = null;
 
   constructor(private readonly options: SlowBrokerManagerOptions) {
-    options.controller.mayLead = (id, isr) => this.mayLead(id, isr);
+    const { controller, clock } = options;
+    controller.mayLead = (id, isr) => this.mayLead(id, isr);
+    controller.onLeadersChanged = (count) =>
+      this.detector.cooldown.onLeadersChanged(count, clock.monotonic());
   }
 
   private newDetector(): SlowBrokerDetector {
     return new SlowBrokerDetector({
+      isCopyTarget: (id) => isCopyTarget(id, this.image, this.options.config),
       onDetected: (broker, why) =>
         this.options.logger.warn("detected a slow broker", { broker, why }),
       onCleared: (broker, why) =>
@@ -57,6 +70,7 @@ export class SlowBrokerManager implements RaftListener {
   }
 
   private mayLead(id: number, isr: readonly number[]): boolean {
+    if (this.bypasses().some(({ brokerId }) => brokerId === id)) return false;
     const { slowBrokerId, links } = this.detector;
     const isHealthy = id !== slowBrokerId && isr.every((follower) => links.canReach(follower, id));
     return isHealthy || !this.options.config.boolean(DEMOTION_KEY);
@@ -69,23 +83,17 @@ export class SlowBrokerManager implements RaftListener {
 
   /** Throws NOT_CONTROLLER or STALE_BROKER_EPOCH. */
   async onReport(sender: number, brokerEpoch: number, report: WaitReport): Promise<WaitResponse> {
-    const { controller, config, clock } = this.options;
+    const { controller, clock } = this.options;
     controller.inspect((context) => requireBroker(sender, brokerEpoch, context));
     const { image } = this;
     // The detector keeps an entry for each ID.
     const unreachable = report.unreachable.filter((id) => image.brokers.has(id));
     this.detector.report(sender, { ...report, unreachable }, image, clock.monotonic());
     this.timer ??= every(clock, CHECK_INTERVAL_MS, () => this.check());
-    const { slowBroker } = this;
-    // A handover visits every partition, so it does not run for every report.
-    const isDue = unreachable.length > 0 || sender === slowBroker?.id ||
-      slowBroker?.hasLostLeadership === false;
-    if (isDue && config.boolean(DEMOTION_KEY)) {
-      this.handover ??= this.moveLeaderships().finally(() => this.handover = null);
-    }
+    this.act();
     const { delayedPartitions } = report;
     // The other brokers need the decision now, and learn of elections from the metadata log.
-    if (sender === slowBroker?.id) await this.handover;
+    if (sender === this.detector.slowBrokerId) await this.acting;
     const find = ({ image }: { image: MetadataImage }) => newLeadersOf(delayedPartitions, image);
     const newLeaders = controller.inspect(find).length > 0 ? await controller.read(find) : [];
     return { slowBroker: this.slowBroker, newLeaders };
@@ -98,15 +106,43 @@ export class SlowBrokerManager implements RaftListener {
     this.timer = null;
   }
 
-  private async moveLeaderships(): Promise<void> {
-    const { controller, logger } = this.options;
+  private bypasses(): Bypass[] {
+    const { unresponsiveBrokers, nodeId } = this.options;
+    return Bypass.plan(unresponsiveBrokers(), this.detector.links, nodeId);
+  }
+
+  private plan(): EarlyAction[] {
+    const { detector, options: { config, clock } } = this;
+    const handovers = config.boolean(DEMOTION_KEY) ? Handover.plan(detector, this.image) : [];
+    return [...this.bypasses(), ...handovers].filter(({ brokerId }) =>
+      brokerId === detector.slowBrokerId || detector.cooldown.allows(brokerId, clock.monotonic())
+    );
+  }
+
+  /** Acts on the current evidence. Must be called when a broker has become unresponsive. */
+  act(): void {
+    if (this.acting !== null) return;
+    const actions = this.plan();
+    if (actions.length > 0) this.acting = this.submit(actions).finally(() => this.acting = null);
+  }
+
+  private async submit(actions: readonly EarlyAction[]): Promise<void> {
+    const { detector, options: { controller, logger, clock } } = this;
+    const faultyIds = [
+      ...actions.map(({ brokerId }) => brokerId),
+      ...detector.links.silentLeaders(),
+    ];
     try {
-      for (const handover of Handover.plan(this.detector, this.image)) {
-        const names = await controller.submitUnconfirmed((context) => handOver(handover, context));
+      for (const action of actions) {
+        const names = await controller.submitUnconfirmed((context) => actEarly(action, context));
         if (names.length === 0) continue;
-        this.detector.onLeadershipMoved(handover.leader);
-        const fields = { broker: handover.leader, partitions: names.length, example: names[0] };
-        logger.warn("moved leadership away from a slow broker", fields);
+        detector.cooldown.onEarlyMove(faultyIds, clock.monotonic());
+        const fields = { broker: action.brokerId, partitions: names.length, example: names[0] };
+        if (action instanceof Bypass) logger.warn("bypassed an unresponsive broker", fields);
+        else {
+          detector.onLeadershipMoved(action.brokerId);
+          logger.warn("moved leadership away from a slow broker", fields);
+        }
       }
     } catch (error) {
       if (isNotController(error)) return;
@@ -121,7 +157,7 @@ export class SlowBrokerManager implements RaftListener {
   }
 }
 
-function newLeadersOf(delayed: readonly DelayedPartition[], image: MetadataImage): NewLeader[] {
+function newLeadersOf(delayed: readonly ReportedPartition[], image: MetadataImage): NewLeader[] {
   return delayed.flatMap(({ topicId, index, leaderEpoch }) => {
     const partition = image.topicsById.get(topicId)?.partitions[index];
     if (partition === undefined || partition.leaderEpoch <= leaderEpoch) return [];

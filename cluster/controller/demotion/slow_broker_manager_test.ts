@@ -5,23 +5,25 @@ import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { metadataRecord } from "../../../protocol/metadata_records/mod.ts";
-import type { WaitReport, WaitResponse } from "../../../protocol/wait_report.ts";
+import type { ReportedPartition, WaitReport, WaitResponse } from "../../../protocol/wait_report.ts";
 import { LOST_DIRECTORY } from "../../directory_ids.ts";
 import type { MayLead } from "../../partition_change.ts";
 import { DEMOTION_KEY } from "../../slow_broker/rules.ts";
 import { directoryOf, TestController } from "../../testing/test_controller.ts";
 import { stalled, waitReport } from "../../testing/wait_reports.ts";
+import { partitionsOf } from "../partition_updates.ts";
 import { electPreferredLeaders } from "../periodic_elections.ts";
 import { SlowBrokerManager } from "./slow_broker_manager.ts";
 
 const REPORT_MS = 500;
+const CONTROLLER_ID = 3;
 
 /** The report of each broker. */
 type Reports = Readonly<Record<number, Partial<WaitReport>>>;
 
 const WITNESSES: Reports = { 2: { waits: [stalled(1, 1_000)] }, 3: { waits: [stalled(1, 1_000)] } };
 
-/** Broker 1 is slow, and reports that it has no acks=1 producers. */
+/** Broker 1 is slow, but still reports. */
 const SLOW_LEADER: Reports = { ...WITNESSES, 1: {} };
 
 class Fixture {
@@ -31,11 +33,16 @@ class Fixture {
   readonly manager: SlowBrokerManager;
   /** If set, operations that may write records fail with it. */
   failure: Error | null = null;
+  unresponsive: number[] = [];
+  /** The topics that are idle, or have acks=1 producers. */
+  readonly unmovable = new Set<string>();
 
   constructor(brokers = [1, 2, 3], config: Record<string, string> = {}) {
     const cluster = new TestController({ brokers, config });
     this.cluster = cluster;
     this.manager = new SlowBrokerManager({
+      nodeId: CONTROLLER_ID,
+      unresponsiveBrokers: () => this.unresponsive,
       config: cluster.config,
       clock: this.clock,
       logger: this.logger,
@@ -44,6 +51,7 @@ class Fixture {
         read: (query) => Promise.resolve(query(cluster.context)),
         submitUnconfirmed: (operation) =>
           this.failure ? Promise.reject(this.failure) : Promise.resolve(cluster.submit(operation)),
+        onLeadersChanged: undefined,
         set mayLead(mayLead: MayLead) {
           cluster.mayLead = mayLead;
         },
@@ -53,11 +61,19 @@ class Fixture {
 
   report(id: number, fields: Partial<WaitReport>): Promise<WaitResponse> {
     const { epoch } = this.cluster.image.brokers.get(id)!;
-    return this.manager.onReport(id, epoch, waitReport(fields));
+    const leaders = [id, ...(fields.slowLeaders ?? []).map(({ brokerId }) => brokerId)];
+    const movablePartitions = this.partitionsLedBy(leaders, this.unmovable);
+    return this.manager.onReport(id, epoch, waitReport({ movablePartitions, ...fields }));
+  }
+
+  partitionsLedBy(leaders: readonly number[], except = new Set<string>()): ReportedPartition[] {
+    return [...partitionsOf(this.cluster.image)]
+      .filter(([topic, , { leader }]) => leaders.includes(leader) && !except.has(topic.name))
+      .map(([topic, index, { leaderEpoch }]) => ({ topicId: topic.id, index, leaderEpoch }));
   }
 
   /** Repeats the reports, and runs a preferred election after each round. */
-  async run(reports: Reports, durationMs = 3 * REPORT_MS): Promise<void> {
+  async run(reports: Reports, durationMs = 4 * REPORT_MS): Promise<void> {
     for (let passedMs = 0; passedMs < durationMs; passedMs += REPORT_MS) {
       this.clock.advance(REPORT_MS);
       for (const [id, fields] of Object.entries(reports)) {
@@ -105,20 +121,14 @@ Deno.test("slow leader: loses a partition whose ISR needs it only if a running r
   }
 });
 
-Deno.test("slow leader: keeps every partition that may have unreplicated acks=1 records", async () => {
-  const cases = [
-    { reason: "it lists one", report: "listed", leaders: { early: 1, safe: 2 } },
-    { reason: "it has too many to list", report: "unknown", leaders: { early: 1, safe: 1 } },
-    { reason: "it does not report", report: "none", leaders: { early: 1, safe: 1 } },
-  ];
-  for (const { reason, report, leaders } of cases) {
+Deno.test("slow leader: loses only the partitions that it lists as movable", async () => {
+  for (const isReporting of [true, false]) {
     const fixture = new Fixture();
-    const topicId = fixture.cluster.createTopic("early", [[1, 2, 3]]);
-    fixture.cluster.createTopic("safe", [[1, 2, 3]]);
-    const acksOnePartitions = report === "listed" ? [{ topicId, index: 0 }] : null;
-    await fixture.run(report === "none" ? WITNESSES : { ...WITNESSES, 1: { acksOnePartitions } });
-    const actual = { early: fixture.leaderOf("early"), safe: fixture.leaderOf("safe") };
-    assertEquals(actual, leaders, reason);
+    for (const name of ["unlisted", "listed"]) fixture.cluster.createTopic(name, [[1, 2, 3]]);
+    fixture.unmovable.add("unlisted");
+    await fixture.run(isReporting ? SLOW_LEADER : WITNESSES);
+    assertEquals(fixture.leaderOf("unlisted"), 1);
+    assertEquals(fixture.leaderOf("listed"), isReporting ? 2 : 1);
   }
 });
 
@@ -126,7 +136,7 @@ Deno.test("slow leader: learns from the response which of its delayed partitions
   const fixture = new Fixture();
   const moved = fixture.cluster.createTopic("moved", [[1, 2, 3]]);
   const kept = fixture.cluster.createTopic("kept", [[1, 2]]);
-  await fixture.run(WITNESSES);
+  await fixture.run({ ...WITNESSES, 1: { movablePartitions: [] } });
   const delayedPartitions = [moved, kept].map((topicId) => ({ topicId, index: 0, leaderEpoch: 0 }));
   const { slowBroker, newLeaders } = await fixture.report(1, { delayedPartitions });
   assertEquals(slowBroker?.id, 1);
@@ -196,7 +206,7 @@ Deno.test("handover: replaces several unreachable leaders, although no single br
   const fixture = new Fixture([1, 2, 3, 4, 5]);
   for (const id of [4, 5]) fixture.cluster.createTopic(`t${id}`, [[id, 1, 2]]);
   const report = { unreachable: [4, 5] };
-  await fixture.run({ 1: report, 2: report, 3: report });
+  await fixture.run({ 4: {}, 5: {}, 1: report, 2: report, 3: report });
   assertEquals(fixture.manager.slowBroker, null);
   assertEquals(fixture.leaderOf("t4"), 1);
   assertEquals(fixture.leaderOf("t5"), 1);
@@ -217,7 +227,7 @@ Deno.test("handover: a broker that is too slow to lead does not replace a leader
 Deno.test("handover: moves up to 10,000 partitions in one operation", async () => {
   const fixture = new Fixture([1, 2]);
   for (const name of ["t", "u"]) fixture.cluster.createTopic(name, Array(5_001).fill([1, 2]));
-  await fixture.run({ 2: { unreachable: [1] } }, 4 * REPORT_MS);
+  await fixture.run({ 1: {}, 2: { unreachable: [1] } }, 4 * REPORT_MS);
   const lines = fixture.logger.of("moved leadership away from a slow broker");
   assertEquals(lines.map(({ fields }) => fields.partitions), [10_000, 2]);
 });
@@ -228,7 +238,7 @@ Deno.test("handover: never elects a replica outside the ISR, even if unclean ele
   fixture.cluster.createTopic("t", [[1, 2]], configs);
   fixture.cluster.fence(2);
   fixture.cluster.heartbeat(2);
-  await fixture.run({ 2: { unreachable: [1] } });
+  await fixture.run({ 1: {}, 2: { unreachable: [1] } });
   const { leader, elr } = fixture.cluster.partition("t");
   assertEquals({ leader, elr }, { leader: 1, elr: [2] });
 });
@@ -239,7 +249,7 @@ Deno.test("handover: a recently unreachable broker takes over only after a longe
   fixture.cluster.createTopic("t", [[1, 2]]);
   await fixture.run({ 1: {}, 2: { unreachable: [1] } }, 10_000);
   assertEquals(fixture.leaderOf("t"), 1);
-  await fixture.run({ 2: { unreachable: [1] } }, REPORT_MS);
+  await fixture.run({ 1: {}, 2: { unreachable: [1] } }, REPORT_MS);
   assertEquals(fixture.leaderOf("t"), 2);
 });
 
@@ -250,7 +260,7 @@ Deno.test("handover: a leader stays if its successor has lost its directory", as
   fixture.cluster.apply([
     metadataRecord("PartitionChangeRecord", 2, { topicId, partitionId: 0, directories }),
   ]);
-  await fixture.run({ 2: { unreachable: [1] } });
+  await fixture.run({ 1: {}, 2: { unreachable: [1] } });
   const { leader, leaderEpoch } = fixture.cluster.partition("t");
   assertEquals({ leader, leaderEpoch }, { leader: 1, leaderEpoch: 0 });
 });
@@ -266,6 +276,82 @@ Deno.test("handover: a failure is logged unless leadership was lost", async () =
     await fixture.run(SLOW_LEADER);
     assertEquals(fixture.logger.of("failed to move leadership").length > 0, isLogged);
   }
+});
+
+const SILENT: Partial<WaitReport> = { slowLeaders: [{ brokerId: 1, isSilent: true }] };
+
+const BYPASSES: { reason: string; reports: Reports; isUnresponsive?: false; leader: number }[] = [
+  { reason: "all followers confirm", reports: { 2: SILENT, 3: SILENT }, leader: 2 },
+  { reason: "one follower does not", reports: { 2: SILENT, 3: {} }, leader: 1 },
+  { reason: "no broker does", reports: {}, leader: 1 },
+  {
+    reason: "one follower has no offer",
+    reports: { 2: SILENT, 3: { ...SILENT, movablePartitions: [] } },
+    leader: 1,
+  },
+  {
+    reason: "the controller still reaches it",
+    reports: { 2: SILENT, 3: SILENT },
+    isUnresponsive: false,
+    leader: 1,
+  },
+];
+
+for (const { reason, reports, isUnresponsive = true, leader } of BYPASSES) {
+  Deno.test(`unresponsive leader: ${leader === 1 ? "stays" : "is replaced"} if ${reason}`, async () => {
+    for (const isEnabled of [true, false]) {
+      const fixture = new Fixture([1, 2, 3], { [DEMOTION_KEY]: String(isEnabled) });
+      const { cluster } = fixture;
+      for (const name of ["busy", "idle"]) cluster.createTopic(name, [[1, 2, 3]]);
+      fixture.unmovable.add("idle");
+      await fixture.run(reports);
+      if (isUnresponsive) fixture.unresponsive = [1];
+      fixture.manager.act();
+      assertEquals(fixture.leaderOf("busy"), leader);
+      assertEquals(cluster.partition("busy").isr, leader === 1 ? [1, 2, 3] : [2, 3]);
+      assertEquals(cluster.partition("idle").partitionEpoch, 0);
+      assertEquals(cluster.image.brokers.get(1)!.fenced, false);
+    }
+  });
+}
+
+Deno.test("unresponsive leader: the controller's own node is no second witness", async () => {
+  const fixture = new Fixture();
+  fixture.cluster.createTopic("t", [[1, CONTROLLER_ID]], { "min.insync.replicas": "1" });
+  fixture.unresponsive = [1];
+  await fixture.run({ [CONTROLLER_ID]: SILENT });
+  assertEquals(fixture.leaderOf("t"), 1);
+  await fixture.run({ [CONTROLLER_ID]: SILENT, 2: { waits: [stalled(1, 300)] } });
+  assertEquals(fixture.leaderOf("t"), CONTROLLER_ID);
+});
+
+Deno.test("unresponsive follower: leaves the ISRs in which writes wait, down to the minimum", async () => {
+  const fixture = new Fixture();
+  const { cluster } = fixture;
+  cluster.createTopic("pair", [[2, 1]], { "min.insync.replicas": "1" });
+  cluster.createTopic("strict", [[2, 1]], { "min.insync.replicas": "2" });
+  const delayedPartitions = fixture.partitionsLedBy([2]);
+  cluster.createTopic("idle", [[2, 1]], { "min.insync.replicas": "1" });
+  fixture.unresponsive = [1];
+  await fixture.run({ 2: { waits: [stalled(1, 300)], delayedPartitions, movablePartitions: [] } });
+  const isrs = ["pair", "strict", "idle"].map((name) => cluster.partition(name).isr);
+  assertEquals(isrs, [[2], [2, 1], [2, 1]]);
+});
+
+Deno.test("unresponsive leaders: those that fail together are replaced, but not one that fails as a result", async () => {
+  const fixture = new Fixture([1, 2, 3, 4, 5, 6]);
+  for (const id of [4, 5, 6]) fixture.cluster.createTopic(`t${id}`, [[id, 1, 2]]);
+  const silent = (ids: readonly number[]): Reports => {
+    const report = { slowLeaders: ids.map((brokerId) => ({ brokerId, isSilent: true })) };
+    return { 1: report, 2: report };
+  };
+  const leaders = () => [4, 5, 6].map((id) => fixture.leaderOf(`t${id}`));
+  fixture.unresponsive = [4];
+  await fixture.run(silent([4, 5]));
+  assertEquals(leaders(), [1, 5, 6]);
+  fixture.unresponsive = [4, 5, 6];
+  await fixture.run(silent([4, 5, 6]), 8_000);
+  assertEquals(leaders(), [1, 1, 6]);
 });
 
 Deno.test("SlowBrokerManager: rejects a report from an earlier incarnation", async () => {

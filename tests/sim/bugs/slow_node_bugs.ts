@@ -27,8 +27,8 @@ export const SLOW_NODE_BUGS: Readonly<Record<string, SlowNodeBug>> = {
     symptom: /expected to read every acks=1 record/,
     plant: overrideMethod(
       PartitionWaits.prototype,
-      (self) => self.hasAcksOneWrites,
-      () => () => false,
+      (self) => self.offerMove,
+      () => () => true,
     ),
   },
   "a slow broker returns after one second": {

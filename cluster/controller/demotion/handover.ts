@@ -1,18 +1,14 @@
-/** The controller operation that moves leadership away from a slow or unreachable broker (ADR 69). */
-import type { Steps } from "../../../lib/async/steps.ts";
+/**
+ * Moves leadership away from a broker that is running, but slow or unreachable (ADR 69). Only the partitions
+ * that the broker itself lists as movable are considered.
+ */
 import type { MetadataRecord } from "../../../protocol/metadata_records/mod.ts";
-import { partitionKey } from "../../../protocol/partition_key.ts";
-import { isActive, type MetadataImage, type PartitionImage } from "../../image/metadata_image.ts";
-import { changePartition, type PartitionChangeContext } from "../../partition_change.ts";
+import { isActive, type MetadataImage } from "../../image/metadata_image.ts";
+import { changePartition } from "../../partition_change.ts";
 import { canSpare } from "../../slow_broker/rules.ts";
 import type { SlowBrokerDetector } from "../../slow_broker/slow_broker_detector.ts";
 import { isBroken, type Link, type SlowLinks } from "../../slow_broker/slow_links.ts";
-import {
-  type ControllerContext,
-  type ControllerResult,
-  RECORDS_PER_REQUEST_MAX,
-} from "../operation.ts";
-import { changeContext, partitionsOf } from "../partition_updates.ts";
+import { canCommit, type Candidate, type Claim, type EarlyAction } from "./early_action.ts";
 
 /**
  * A broker that was recently unreachable takes over only once the leader has been unreachable for this
@@ -29,27 +25,14 @@ function isOwnFault(follower: number, broken: readonly Link[]): boolean {
   return unconfirmed.length > 1;
 }
 
-/** The partitions of one broker that must move. */
-export class Handover {
-  /** The followers that have been unable to reach the leader for long enough. */
-  private readonly cutOff: ReadonlySet<number>;
-  /**
-   * The keys of the partitions that a slow leader keeps, because they may have unreplicated acks=1
-   * records. Null means that it keeps every partition whose followers can reach it.
-   */
-  private readonly kept: ReadonlySet<string> | null;
-
+export class Handover implements EarlyAction {
+  /** @param cutOff The followers that have been unable to reach the leader for long enough. */
   private constructor(
-    readonly leader: number,
+    readonly brokerId: number,
     private readonly links: SlowLinks,
-    cutOff: readonly number[],
-    losesLeadership: boolean,
-  ) {
-    this.cutOff = new Set(cutOff);
-    // Only the leader knows whether an election would lose records that it has acknowledged.
-    const kept = losesLeadership ? links.reportOf(leader)?.acksOnePartitions : null;
-    this.kept = kept ? new Set(kept.map((each) => partitionKey(each.topicId, each.index))) : null;
-  }
+    private readonly cutOff: readonly number[],
+    private readonly isTooSlow: boolean,
+  ) {}
 
   /**
    * Returns the handovers of the slow broker, and of every leader that a follower cannot reach. An
@@ -65,31 +48,33 @@ export class Handover {
       currentMs > 0 && follower !== unfitId && !isOwnFault(follower, allBroken)
     );
     const leaders = new Set(broken.map(({ leader }) => leader));
-    if (slowBrokerId !== null) leaders.add(slowBrokerId);
+    if (unfitId !== null) leaders.add(unfitId);
     return Array.from(leaders, (leader) => {
       const cutOff = broken.filter((link) => link.leader === leader).map((link) => link.follower);
       return new Handover(leader, links, cutOff, leader === unfitId);
-    }).filter(({ cutOff, kept }) => cutOff.size > 0 || kept !== null);
+    });
+  }
+
+  claims(): Claim[] {
+    const { brokerId: sender, links } = this;
+    return [{ sender, partitions: links.reportOf(sender)?.movablePartitions ?? [] }];
   }
 
   /** Returns the record that elects a successor, or null if that would not help. */
-  change(
-    partition: PartitionImage,
-    context: PartitionChangeContext,
-    image: MetadataImage,
-  ): MetadataRecord | null {
-    const { leader, links } = this;
+  change({ partition, context }: Candidate, image: MetadataImage): MetadataRecord | null {
+    const { brokerId: leader, links } = this;
+    // The leader holds back acknowledgments only while its ISR can commit.
+    if (partition.leader !== leader || !canCommit(partition.isr, partition, context)) return null;
     const followers = partition.isr.filter((id) => id !== leader);
     const rackOf = (id: number) => image.brokers.get(id)?.rack ?? null;
-    const { replicas } = partition;
     const canBeSpared = (isr: readonly number[]) =>
-      canSpare({ replicas, isr }, leader, context.minIsr, rackOf);
-    const isKept = this.kept?.has(partitionKey(context.topicId, context.partitionId)) ?? true;
+      canSpare({ ...partition, isr }, leader, context.minIsr, rackOf);
     // A slow leader is replaced only if the running replicas suffice without it, because it would otherwise
     // delay the writes as a follower too. Replicas outside the ISR count: they catch up sooner from a
     // healthy leader.
-    const isSlow = !isKept && canBeSpared(replicas.filter(context.isAcceptableLeader));
-    const isUnreachable = followers.every((id) => this.cutOff.has(id));
+    const isSlow = this.isTooSlow &&
+      canBeSpared(partition.replicas.filter(context.isAcceptableLeader));
+    const isUnreachable = followers.every((id) => this.cutOff.includes(id));
     if (!isSlow && !isUnreachable) return null;
     const isSettled = isSlow ||
       followers.every((id) => links.brokenForMs(id, leader) >= FLAPPING_WAIT_MS);
@@ -106,24 +91,4 @@ export class Handover {
     const isr = leavesIsr ? followers : partition.isr;
     return changePartition(partition, { isr }, { ...context, isAcceptableLeader });
   }
-}
-
-/** Responds with the names of the partitions that have moved. */
-export function* handOver(
-  handover: Handover,
-  context: ControllerContext,
-): Steps<ControllerResult<string[]>> {
-  const records: MetadataRecord[] = [];
-  const moved: string[] = [];
-  for (const [topic, partitionId, partition] of partitionsOf(context.image)) {
-    yield;
-    if (partition.leader !== handover.leader) continue;
-    const partitionContext = changeContext(topic, partitionId, context);
-    const record = handover.change(partition, partitionContext, context.image);
-    if (record === null) continue;
-    records.push(record);
-    moved.push(`${topic.name}-${partitionId}`);
-    if (records.length === RECORDS_PER_REQUEST_MAX) break;
-  }
-  return { records, response: moved };
 }

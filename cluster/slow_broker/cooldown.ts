@@ -1,0 +1,65 @@
+/**
+ * Keeps one move of leaderships from causing the next (ADR 69). Taking over partitions makes a broker late,
+ * and so does the traffic that comes with them. Neither is evidence of a fault.
+ */
+
+/** The time that the brokers get to apply one change of leader. It allows for a small fraction of a core. */
+const SETTLING_MS_PER_CHANGE = 50;
+const SETTLING_MS_MAX = 60_000;
+
+/** An early move has had no ill effect if the other brokers have delayed nothing for this long. */
+const CALM_MS = 5_000;
+
+/** Delays that continue for this long after an early move count as a new fault. */
+const AFTERMATH_MS_MAX = 300_000;
+
+/** The time after an early move, until the other brokers are calm. */
+interface Aftermath {
+  /** The brokers whose faults were known before the move, and so cannot be its effect. */
+  readonly faultyIds: ReadonlySet<number>;
+  movedMs: number;
+  delayedMs: number;
+}
+
+export class Cooldown {
+  private settledMs = -Infinity;
+  private aftermath: Aftermath | null = null;
+
+  /** Whether the controller may act against a broker before a timeout of Kafka's does. */
+  allows(brokerId: number, nowMs: number): boolean {
+    return this.aftermathAt(nowMs)?.faultyIds.has(brokerId) ?? nowMs >= this.settledMs;
+  }
+
+  /** Records changes of leader, whatever their cause. */
+  onLeadersChanged(count: number, nowMs: number): void {
+    const settledMs = Math.max(this.settledMs, nowMs) + count * SETTLING_MS_PER_CHANGE;
+    this.settledMs = Math.min(settledMs, nowMs + SETTLING_MS_MAX);
+  }
+
+  /** `faultyIds` has the broker that has lost partitions, and any other that has failed at the same time. */
+  onEarlyMove(faultyIds: readonly number[], nowMs: number): void {
+    const known = this.aftermathAt(nowMs)?.faultyIds ?? new Set(faultyIds);
+    this.aftermath = { faultyIds: known, movedMs: nowMs, delayedMs: nowMs };
+  }
+
+  /** Records a current delay between two brokers. */
+  onDelay(leader: number, follower: number, nowMs: number): void {
+    const aftermath = this.aftermathAt(nowMs);
+    if (aftermath === null) return;
+    const { faultyIds } = aftermath;
+    if (!faultyIds.has(leader) && !faultyIds.has(follower)) aftermath.delayedMs = nowMs;
+  }
+
+  /** Allows nothing for the longest settling time, because the whole cluster is slow. */
+  onOverload(nowMs: number): void {
+    this.aftermath = null;
+    this.settledMs = nowMs + SETTLING_MS_MAX;
+  }
+
+  private aftermathAt(nowMs: number): Aftermath | null {
+    const { aftermath } = this;
+    if (aftermath === null) return null;
+    const endMs = Math.min(aftermath.delayedMs + CALM_MS, aftermath.movedMs + AFTERMATH_MS_MAX);
+    return nowMs < endMs ? aftermath : null;
+  }
+}

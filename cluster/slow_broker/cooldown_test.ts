@@ -1,0 +1,37 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { Cooldown } from "./cooldown.ts";
+
+const allowedAt = (cooldown: Cooldown, nowMs: number) =>
+  [1, 2, 3].filter((id) => cooldown.allows(id, nowMs));
+
+Deno.test("Cooldown: changes of leader block actions in proportion to their number, for up to a minute", () => {
+  const cases = [
+    { counts: [1], durationMs: 50 },
+    { counts: [100, 100], durationMs: 10_000 },
+    { counts: [10_000, 10_000], durationMs: 60_000 },
+  ];
+  for (const { counts, durationMs } of cases) {
+    const cooldown = new Cooldown();
+    for (const count of counts) cooldown.onLeadersChanged(count, 0);
+    assertEquals(allowedAt(cooldown, durationMs - 1), []);
+    assertEquals(allowedAt(cooldown, durationMs), [1, 2, 3]);
+  }
+});
+
+Deno.test("Cooldown: after an early move, only the known faults count until the others are calm", () => {
+  const cooldown = new Cooldown();
+  cooldown.onLeadersChanged(10, 0);
+  cooldown.onEarlyMove([1], 0);
+  assertEquals(allowedAt(cooldown, 0), [1]);
+  cooldown.onDelay(2, 3, 4_000);
+  cooldown.onDelay(2, 1, 8_000);
+  assertEquals(allowedAt(cooldown, 8_999), [1]);
+  assertEquals(allowedAt(cooldown, 9_000), [1, 2, 3]);
+});
+
+Deno.test("Cooldown: a fault that appears after the first move is not known to the second", () => {
+  const cooldown = new Cooldown();
+  cooldown.onEarlyMove([1, 2], 0);
+  cooldown.onEarlyMove([1, 3], 1_000);
+  assertEquals(allowedAt(cooldown, 2_000), [1, 2]);
+});
