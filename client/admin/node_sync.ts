@@ -2,6 +2,7 @@
 import type { ClusterClient, Node } from "../cluster.ts";
 import { brokerMetadata, describeClusterWithFenced } from "./brokers.ts";
 import { describeQuorum } from "./quorum.ts";
+import { describeBacklog, readBacklogBytes } from "./reassignment/backlog.ts";
 import { listReassignments, partitionLabel } from "./reassignment/layout.ts";
 import { nullOn } from "./requests.ts";
 
@@ -37,7 +38,7 @@ export class NodeSyncCheck {
         return `node ${id} has not caught up with the metadata log`;
       }
       if (broker === undefined) continue;
-      const reason = await this.partitionsReason(broker);
+      const reason = await this.partitionsReason(broker, brokers.filter((each) => !each.isFenced));
       if (reason !== null) return reason;
     }
     return null;
@@ -59,7 +60,7 @@ export class NodeSyncCheck {
   }
 
   /** Queries the node itself: another broker may still list it in the ISRs that it had before its restart. */
-  private async partitionsReason(node: Node): Promise<string | null> {
+  private async partitionsReason(node: Node, running: readonly Node[]): Promise<string | null> {
     // Reassignments come second, so that one that starts in between is not mistaken for a lagging replica.
     const { brokers, topics } = await brokerMetadata(this.cluster, node, null);
     if (!brokers.some(({ nodeId }) => nodeId === node.id)) return `node ${node.id} is fenced`;
@@ -69,15 +70,25 @@ export class NodeSyncCheck {
           replicaNodes.includes(node.id) &&
           (leaderId < 0 || !isrNodes.includes(node.id) || offlineReplicas.includes(node.id))
         )
-        .map(({ partitionIndex }) => `${name}-${partitionIndex}`)
+        .map(({ partitionIndex, leaderId }) => ({
+          topic: name!,
+          partition: partitionIndex,
+          leader: leaderId,
+        }))
     );
     if (lagging.length === 0) return null;
     const adding = await this.findAddingReplicas(node.id);
-    const pending = lagging.filter((name) => !adding.has(name));
+    const pending = lagging.filter((each) => !adding.has(partitionLabel(each)));
     if (pending.length === 0) return null;
-    const named = pending.slice(0, LISTED_PARTITIONS_MAX).join(", ");
+    const named = pending.slice(0, LISTED_PARTITIONS_MAX).map(partitionLabel).join(", ");
     const more = pending.length - LISTED_PARTITIONS_MAX;
-    return `node ${node.id} is not in the ISR of ${named}${more > 0 ? ` and ${more} more` : ""}`;
+    const reason = `node ${node.id} is not in the ISR of ${named}${
+      more > 0 ? ` and ${more} more` : ""
+    }`;
+    const backlog = describeBacklog(
+      await readBacklogBytes(this.cluster, running, node.id, pending),
+    );
+    return backlog === null ? reason : `${reason}, and ${backlog}`;
   }
 
   /** Partitions that a reassignment is still copying to the node. They do not depend on it yet. */

@@ -46,7 +46,8 @@ export function describePeerProblem(
         problem: `Node ${peer} has been slow ${duration}: ${error}.`,
         remedy: `Check the network, disk and CPU of node ${peer}. ` +
           (isDemoted
-            ? "Until it keeps up, it stays out of the ISRs that can spare it."
+            ? "Until it keeps up, it stays out of the ISRs that can spare it, and may fall far behind. " +
+              "Stop no other node until `takhin cluster wait` succeeds."
             : `It stays in the ISRs, because ${DEMOTION_KEY} is false.`),
       };
   }

@@ -7,6 +7,7 @@ import {
   readNodes,
   readPartitions,
 } from "../../../client/admin/reassignment/layout.ts";
+import { describeBacklog, readBacklogBytes } from "../../../client/admin/reassignment/backlog.ts";
 import type { MonitoredCluster } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
@@ -101,6 +102,23 @@ function statusOf(
   };
 }
 
+/** Returns what each running node that is out of sync must still copy. Null means unknown. */
+function readBacklogs(
+  cluster: ClusterClient,
+  nodes: readonly ClusterNode[],
+  partitions: readonly ClusterPartition[],
+  joining: Joining,
+): Promise<{ nodeId: number; bytes: number | null }[]> {
+  const running = nodes.filter(({ isUp }) => isUp);
+  return Promise.all(running.flatMap(({ id: nodeId }) => {
+    const lagging = partitions.filter((each) =>
+      each.leader !== null && outOfSync(each, joining).includes(nodeId)
+    );
+    if (lagging.length === 0) return [];
+    return readBacklogBytes(cluster, running, nodeId, lagging).then((bytes) => ({ nodeId, bytes }));
+  }));
+}
+
 async function findUnresponsive(
   monitor: BrokerMonitor,
   nodes: readonly ClusterNode[],
@@ -143,6 +161,7 @@ export async function readStatus(monitored: MonitoredCluster, resolve = hostAddr
   );
   const joining = controller === null ? new Map() : await readJoining(cluster, partitions);
   const peers = peerStatus(reports, nodes);
+  const backlogs = await readBacklogs(cluster, nodes, partitions, joining);
   const status = {
     clusterId,
     controller,
@@ -152,6 +171,7 @@ export async function readStatus(monitored: MonitoredCluster, resolve = hostAddr
     underReplicated: partitions.filter((each) =>
       each.leader !== null && outOfSync(each, joining).length > 0
     ),
+    backlogs,
     offline: partitions.filter(({ leader }) => leader === null),
     votersNotFetching: (quorum === null ? [] : stalledVoters(quorum))
       .map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId })),
@@ -230,6 +250,10 @@ function printStatus(status: Status, quorum: Quorum | null): void {
   }
   printPartitions("offline partitions", status.offline);
   printPartitions("under-replicated partitions", status.underReplicated);
+  for (const { nodeId, bytes } of status.backlogs) {
+    const backlog = describeBacklog(bytes);
+    if (backlog !== null) printLine(`  node ${nodeId} ${backlog}`);
+  }
   printMinIsrOneTopics(status.minIsrOneTopics);
   printRisks(status.risks);
   printStorage(status.storage);

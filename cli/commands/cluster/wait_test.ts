@@ -4,6 +4,7 @@ import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
@@ -82,6 +83,21 @@ Deno.test("cluster wait: reports why a node is not in sync", async () => {
     const reason = await new NodeSyncCheck(client, ids).pendingReason();
     assertEquals(reason, expected, JSON.stringify([ids, state]));
   }
+});
+
+Deno.test("cluster wait: reports how much a lagging node must still copy", async () => {
+  await using fake = fakeCluster();
+  using client = new ClusterClient({ bootstrapServers: fake.bootstrap.address });
+  const logOf = (mebibytes: number) => ({
+    results: [{ topics: [{ name: "t", partitions: [{ partitionSize: mebibytes * 2 ** 20 }] }] }],
+  });
+  fake.state.partition = { isrNodes: [1] };
+  fake.bootstrap.on(DescribeLogDirs, () => logOf(130));
+  fake.restarted.on(DescribeLogDirs, () => logOf(30));
+  assertEquals(
+    await new NodeSyncCheck(client, []).pendingReason(),
+    "node 2 is not in the ISR of t-0, and must still copy about 100 MiB",
+  );
 });
 
 Deno.test("cluster wait: polls until the node has joined the ISR", async () => {
