@@ -5,9 +5,10 @@
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
 import { SHAPE_NAMES } from "../tests/sim/clusters/shape.ts";
 import { SCENARIO_NAMES } from "../tests/sim/workloads/scenarios.ts";
+import { SLOW_SCENARIO_NAMES } from "../tests/sim/workloads/slow_nodes/history.ts";
 import type { HistoryRequest, HistoryResult } from "../tests/sim/worker.ts";
 
-const SCENARIOS = [...SCENARIO_NAMES, "operator", "shapes"] as const;
+const SCENARIOS = [...SCENARIO_NAMES, "operator", "shapes", "slow"] as const;
 
 const OPTIONS = {
   runs: { value: "N", summary: "Number of short histories (default: 1000)" },
@@ -18,6 +19,10 @@ const OPTIONS = {
   shape: {
     value: "NAME",
     summary: `Run only the shapes scenario, starting as one of ${SHAPE_NAMES.join(", ")}`,
+  },
+  slow: {
+    value: "NAME",
+    summary: `Run only this part of the slow scenario: ${SLOW_SCENARIO_NAMES.join(", ")}`,
   },
 } as const;
 
@@ -108,15 +113,19 @@ function main(): Promise<boolean> {
   const args = readArguments(Deno.args, OPTIONS);
   const seed = args.integer("seed", 0) ?? 1;
   const shape = requireOneOf("shape", SHAPE_NAMES, args.text("shape"));
+  const slow = requireOneOf("slow", SLOW_SCENARIO_NAMES, args.text("slow"));
   const scenario = requireOneOf("scenario", SCENARIOS, args.text("scenario")) ??
-    (shape === undefined ? undefined : "shapes");
+    (shape && "shapes") ?? (slow && "slow");
   if (shape !== undefined && scenario !== "shapes") {
     throw new ArgumentError(`--shape applies only to --scenario shapes, not ${scenario}`);
+  }
+  if (slow !== undefined && scenario !== "slow") {
+    throw new ArgumentError(`--slow applies only to --scenario slow, not ${scenario}`);
   }
   const histories = (count: number, faults?: number) =>
     Array.from(
       { length: count },
-      (_, i): HistoryRequest => ({ seed: seed + i, faults, scenario, shape }),
+      (_, i): HistoryRequest => ({ seed: seed + i, faults, scenario, shape, slow }),
     );
   const long = histories(args.integer("long", 0) ?? 0, LONG_HISTORY_FAULTS);
   const short = histories(args.integer("runs", 0) ?? 1000).map((history): HistoryRequest => ({

@@ -29,6 +29,8 @@ export interface PacedProducerOptions {
   readonly recordBytes: number;
   /** The time between two records. With 0, each record is created when the last is acknowledged. */
   readonly intervalMs: number;
+  /** The first record is created within this time (default: `intervalMs`). */
+  readonly startMsMax?: number;
 }
 
 export interface Acknowledgment {
@@ -57,7 +59,8 @@ export class PacedProducer {
     this.topicPartition = options.topicPartition;
     this.client = deployment.createClient({ timeoutMs: REQUEST_TIMEOUT_MS });
     this.metadataClient = deployment.createClient({ timeoutMs: METADATA_TIMEOUT_MS });
-    this.nextCreatedMs = this.sim.nowMs + this.sim.between(0, options.intervalMs);
+    this.nextCreatedMs = this.sim.nowMs +
+      this.sim.between(0, options.startMsMax ?? options.intervalMs);
   }
 
   /** The acknowledged values, in order. */

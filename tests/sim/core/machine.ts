@@ -13,6 +13,7 @@ import { startBroker } from "../../../server/start_broker.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import type { Simulation } from "./simulation.ts";
 import { SimulatedProcess } from "./simulated_process.ts";
+import { chargeLeaderChanges, type LeaderChangeCost } from "./leader_change_cost.ts";
 import type { Host, Network } from "./network.ts";
 import { saturateDisk } from "./saturated_disk.ts";
 import { delayLogLoading } from "./slow_startup.ts";
@@ -143,6 +144,8 @@ export class Machine {
   clockErrorMs = 0;
   /** The maximum time that a start spends loading other logs, in milliseconds. */
   loadingMsMax = 0;
+  /** The CPU time of a leader change from the next start on, or null if it takes none. */
+  leaderChangeCost: LeaderChangeCost | null = null;
   /** The object store of the next start, if the config enables tiered storage. */
   store: ConnectableStore | null = null;
   /** Called before each start, while no process uses the disk. */
@@ -284,6 +287,7 @@ export class Machine {
     const offsetMs = hasClockSkew ? sim.between(0, CLOCK_OFFSET_MS_MAX) : 0;
     const process = new SimulatedProcess(sim.clock, drift, offsetMs);
     process.clockErrorMs = () => this.clockErrorMs;
+    if (this.leaderChangeCost !== null) chargeLeaderChanges(process, this.leaderChangeCost);
     if (loadingMsMax > 0 && sim.chance(70)) {
       const loadingMs = sim.between(0, loadingMsMax);
       const beforeMs = sim.between(0, loadingMs);

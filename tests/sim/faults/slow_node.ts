@@ -32,7 +32,15 @@ export interface Traffic {
 }
 
 /** One fault of one node, which can start and end repeatedly with the same severity. */
-export class SlowNodeFault {
+export interface NodeFault {
+  readonly kind: SlownessKind | "pause" | "kill";
+  readonly machine: Machine;
+  readonly isDiskFault: boolean;
+  /** Applies the fault until `until` resolves. */
+  inject(until: Promise<void>): Promise<void>;
+}
+
+export class SlowNodeFault implements NodeFault {
   private readonly bandwidthPercent: number;
   private readonly lossPercent: number;
   private readonly fsyncMs: number;
@@ -56,7 +64,7 @@ export class SlowNodeFault {
     return this.kind === "hungFsync" || this.kind === "slowFsync";
   }
 
-  /** Applies the fault until `until` resolves. A network fault then heals the whole network. */
+  /** The end of a network fault heals the whole network. */
   async inject(until: Promise<void>): Promise<void> {
     const { network, network: { sim }, kind, machine } = this;
     sim.log(`${kind} starts on node ${machine.id}`);

@@ -1,5 +1,5 @@
 /** Rules for the changes that a cluster makes, or must not make, because a node seems slow. */
-import { describeChange, evictedBy } from "../../checks/metadata_watcher.ts";
+import { describeChange, evictedBy, type PartitionChange } from "../../checks/metadata_watcher.ts";
 import { reportedProblems } from "../../checks/reported_problems.ts";
 import { InvariantViolationError } from "../../core/simulation.ts";
 import type { WatchedCluster } from "./cluster.ts";
@@ -21,11 +21,19 @@ const LEADER_CHANGES_PER_MINUTE_MAX = 6;
 
 const HEALTH_CHECK_INTERVAL_MS = 1000;
 
+/** One fault may move a partition's leader away, and back. */
+const LEADER_MOVES_PER_FAULT_MAX = 2;
+
+/** Returns the available replicas that left the ISR, unless a reassignment removed them. */
+export function demotedBy(change: PartitionChange): number[] {
+  return evictedBy(change).filter((id) => change.after.replicas.includes(id));
+}
+
 /** Checks the floor and the racks whenever an available replica leaves an ISR while `isEarly` holds. */
 export function checkEarlyShrinks(cluster: WatchedCluster, isEarly: () => boolean): void {
   const { sim, layout, watcher } = cluster;
   watcher.changeListeners.push((change) => {
-    const evicted = evictedBy(change);
+    const evicted = demotedBy(change);
     if (evicted.length === 0 || !isEarly()) return;
     const rule = shrinkObstacle(layout, cluster.topic(change.topic), change.before.isr, evicted);
     if (rule === null) return;
@@ -53,6 +61,25 @@ export function boundChangeRates({ sim, watcher }: WatchedCluster): void {
     if (before.leader !== after.leader) {
       record(`the leader of ${name}`, LEADER_CHANGES_PER_MINUTE_MAX);
     }
+  });
+}
+
+/** Limits each partition's leader moves by the number of faults so far. A reassignment's own move is free. */
+export function boundLeaderMoves({ sim, watcher }: WatchedCluster, faultCount: () => number): void {
+  const leadersByName = new Map<string, { readonly ids: number[]; moves: number }>();
+  watcher.changeListeners.push(({ name, before, after }) => {
+    const leaders = leadersByName.get(name) ?? { ids: [before.leader], moves: 0 };
+    leadersByName.set(name, leaders);
+    const previous = leaders.ids.at(-1)!;
+    if (after.leader < 0 || after.leader === previous) return;
+    leaders.ids.push(after.leader);
+    if (after.replicas.includes(previous)) leaders.moves++;
+    const movesMax = LEADER_MOVES_PER_FAULT_MAX * faultCount();
+    if (leaders.moves <= movesMax) return;
+    sim.fail(
+      `expected the leader of ${name} to move at most ${movesMax} times, ` +
+        `but its leaders were ${leaders.ids.join(", ")}`,
+    );
   });
 }
 
@@ -98,8 +125,14 @@ export async function untilNoneIsNamed(cluster: WatchedCluster, deadlineMs: numb
   }
 }
 
-export function forbidFencing({ sim, watcher }: WatchedCluster): void {
-  watcher.fenceListeners.push((id) => sim.fail(`expected no fencing, but node ${id} was fenced`));
+/** Only a faulty broker may be fenced. */
+export function forbidFencing(
+  { sim, watcher }: WatchedCluster,
+  isFaulty: (id: number) => boolean = () => false,
+): void {
+  watcher.fenceListeners.push((id) => {
+    if (!isFaulty(id)) sim.fail(`expected no healthy broker to be fenced, but node ${id} was`);
+  });
 }
 
 export interface SlowBrokerReport {

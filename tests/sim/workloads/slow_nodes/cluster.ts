@@ -18,7 +18,7 @@ import {
 } from "./layout.ts";
 
 const CHECK_INTERVAL_MS = 50;
-const ADMIN_TIMEOUT_MS = 10_000;
+export const ADMIN_TIMEOUT_MS = 10_000;
 
 /** Creates a cluster with a random layout, and adds `config` to the configuration of each node. */
 export type ClusterFactory = (
@@ -36,8 +36,9 @@ export class WatchedCluster extends Deployment {
     config: Readonly<Record<string, string>>,
   ) {
     super(sim);
-    const { brokerIds, voterIds, racks } = layout;
-    for (const id of new Set([...brokerIds, ...voterIds])) {
+    const { brokerIds, spareId, voterIds, racks } = layout;
+    for (const id of new Set([...brokerIds, ...voterIds, spareId])) {
+      if (id === null) continue;
       this.machines.push(this.createMachine(id, voterIds, {
         roles: rolesOf(layout, id),
         config: { ...DEFAULT_TIMEOUTS, "broker.rack": racks.get(id) ?? null, ...config },
@@ -71,6 +72,11 @@ export class WatchedCluster extends Deployment {
 
   topic(name: string): TopicLayout {
     return this.layout.topics.find((topic) => topic.name === name)!;
+  }
+
+  /** Returns a client that sends its requests to `nodes`. */
+  createAdmin(nodes: readonly number[] = this.layout.brokerIds): AdminClient {
+    return new AdminClient(this.createClient({ timeoutMs: ADMIN_TIMEOUT_MS }), nodes);
   }
 
   /** Runs a check periodically, until the history ends. */
@@ -113,12 +119,12 @@ export class WatchedCluster extends Deployment {
   }
 
   private async createTopics(): Promise<void> {
-    const { layout, layout: { brokerIds } } = this;
+    const { layout } = this;
     const topics = layout.topics.map((topic) => ({
       name: topic.name,
       numPartitions: -1,
       replicationFactor: -1,
-      assignments: brokerIds.map((_, partitionIndex) => ({
+      assignments: Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
         partitionIndex,
         brokerIds: replicasOf(layout, topic, partitionIndex),
       })),
@@ -127,7 +133,7 @@ export class WatchedCluster extends Deployment {
         ...topic.isFlushed ? [{ name: "flush.messages", value: "1" }] : [],
       ],
     }));
-    await new AdminClient(this.createClient({ timeoutMs: ADMIN_TIMEOUT_MS }), brokerIds).request(
+    await this.createAdmin().request(
       CreateTopics,
       7,
       { topics, timeoutMs: ADMIN_TIMEOUT_MS },
@@ -136,7 +142,7 @@ export class WatchedCluster extends Deployment {
   }
 }
 
-function rolesOf({ brokerIds, voterIds }: Layout, id: number): MachineOptions["roles"] {
-  if (!brokerIds.includes(id)) return "controller";
+function rolesOf({ brokerIds, spareId, voterIds }: Layout, id: number): MachineOptions["roles"] {
+  if (!brokerIds.includes(id) && id !== spareId) return "controller";
   return voterIds.includes(id) ? "broker,controller" : "broker";
 }

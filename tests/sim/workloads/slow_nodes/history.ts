@@ -1,7 +1,8 @@
 /** Seeded histories with slow nodes, and with disturbances that must not be mistaken for one. */
 import { type EventCounts, runHistory, Simulation } from "../../core/simulation.ts";
+import { SLOWNESS_KINDS } from "../../faults/slow_node.ts";
 import { type ClusterFactory, WatchedCluster } from "./cluster.ts";
-import { controllersIsolated, controllersRejected } from "./controller_links.ts";
+import { controllerLossy, controllersIsolated, controllersRejected } from "./controller_links.ts";
 import { randomLayout } from "./layout.ts";
 import {
   allDisksSlow,
@@ -9,17 +10,21 @@ import {
   demotionDisabled,
   distantNode,
   hotPartition,
+  longPause,
   rollingRestart,
   shortPauses,
   stretchedCluster,
 } from "./left_alone.ts";
+import { manyPartitionsOutage, manyPartitionsSlow } from "./many_partitions.ts";
 import {
+  acksOneAfterPause,
   crashAfterShrink,
   faultWhileDegraded,
   flappingFault,
   slowNodeNeeded,
   steadyFault,
 } from "./one_slow_node.ts";
+import { newBrokerSaturated, slowNodeDrained } from "./reassignments.ts";
 
 const SCENARIOS = {
   steadyFault,
@@ -27,19 +32,33 @@ const SCENARIOS = {
   faultWhileDegraded,
   crashAfterShrink,
   slowNodeNeeded,
+  acksOneAfterPause,
+  manyPartitionsOutage,
+  manyPartitionsSlow,
+  slowNodeDrained,
+  newBrokerSaturated,
   controllersIsolated,
   controllersRejected,
+  controllerLossy,
   allLinksSlow,
   allDisksSlow,
   stretchedCluster,
   distantNode,
   shortPauses,
+  longPause,
   hotPartition,
   rollingRestart,
   demotionDisabled,
 } as const;
 
 export type SlowScenario = keyof typeof SCENARIOS;
+
+export const SLOW_SCENARIO_NAMES = Object.keys(SCENARIOS) as readonly SlowScenario[];
+
+/** Each scenario in turn gets enough consecutive seeds for every kind of slowness. */
+export function slowScenarioOf(seed: number): SlowScenario {
+  return SLOW_SCENARIO_NAMES[Math.floor(seed / SLOWNESS_KINDS.length) % SLOW_SCENARIO_NAMES.length];
+}
 
 /** The virtual time after which a history counts as stuck. It covers the longest probation. */
 const HISTORY_MS_MAX = 500_000;

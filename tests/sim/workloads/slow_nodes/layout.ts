@@ -3,6 +3,7 @@ import type { Simulation } from "../../core/simulation.ts";
 
 export interface TopicLayout {
   readonly name: string;
+  readonly partitionCount: number;
   readonly replicationFactor: number;
   readonly minIsr: number;
   /** Whether the topic has `flush.messages=1`. */
@@ -12,17 +13,24 @@ export interface TopicLayout {
 }
 
 export interface Layout {
+  /** The brokers that host the initial replicas. */
   readonly brokerIds: readonly number[];
+  /** An additional broker without replicas, or null. */
+  readonly spareId: number | null;
   readonly voterIds: readonly number[];
   /** The rack of each broker. It is empty if the cluster has no racks. */
   readonly racks: ReadonlyMap<number, string>;
   readonly topics: readonly TopicLayout[];
 }
 
-/** A scenario's requirements. The seed chooses whatever is omitted. */
+/** A scenario's requirements. The seed chooses an omitted option that has no default. */
 export interface LayoutOptions {
   readonly hasDedicatedControllers?: boolean;
   readonly hasAcksOneTopic?: boolean;
+  /** The default is false. */
+  readonly hasSpareBroker?: boolean;
+  /** The default is 1. */
+  readonly idlePartitionsPerBroker?: number;
 }
 
 const DEDICATED_VOTER_IDS = [11, 12, 13];
@@ -30,21 +38,32 @@ const DEDICATED_VOTER_IDS = [11, 12, 13];
 export function randomLayout(sim: Simulation, options: LayoutOptions): Layout {
   const { hasDedicatedControllers = sim.chance(35), hasAcksOneTopic = sim.chance(30) } = options;
   const brokerIds = sim.chance(65) ? [1, 2, 3] : [1, 2, 3, 4, 5];
+  const spareId = options.hasSpareBroker ? brokerIds.length + 1 : null;
   const voterIds = hasDedicatedControllers
     ? DEDICATED_VOTER_IDS
     : brokerIds.slice(0, sim.pick([3, brokerIds.length]));
   const rackCount = sim.pick([0, 0, 2, 2, 3]);
-  const racks = new Map(rackCount === 0 ? [] : brokerIds.map((id) => [id, `r${id % rackCount}`]));
+  const allIds = spareId === null ? brokerIds : [...brokerIds, spareId];
+  const racks = new Map(rackCount === 0 ? [] : allIds.map((id) => [id, `r${id % rackCount}`]));
   const replicationFactor = sim.pick([2, 3, brokerIds.length]);
   const minIsr = sim.between(1, replicationFactor);
-  const standard = { replicationFactor: 3, minIsr: 2, isFlushed: false };
+  const partitionCount = brokerIds.length;
+  const idleCount = partitionCount * (options.idlePartitionsPerBroker ?? 1);
+  const standard = { partitionCount, replicationFactor: 3, minIsr: 2, isFlushed: false };
   const topics: TopicLayout[] = [
     { ...standard, name: "flushed", isFlushed: true, acks: "all" },
-    { name: "varied", replicationFactor, minIsr, isFlushed: sim.chance(30), acks: "all" },
-    { ...standard, name: "idle", acks: null },
+    {
+      ...standard,
+      name: "varied",
+      replicationFactor,
+      minIsr,
+      isFlushed: sim.chance(30),
+      acks: "all",
+    },
+    { ...standard, name: "idle", partitionCount: idleCount, acks: null },
   ];
   if (hasAcksOneTopic) topics.push({ ...standard, name: "acks1", acks: "1" });
-  return { brokerIds, voterIds, racks, topics };
+  return { brokerIds, spareId, voterIds, racks, topics };
 }
 
 export function describeLayout({ brokerIds, voterIds, racks, topics }: Layout): string {
@@ -55,7 +74,7 @@ export function describeLayout({ brokerIds, voterIds, racks, topics }: Layout): 
     `topics ${described.join(", ")}`;
 }
 
-/** Each topic has one partition per broker. The first replica is the preferred leader. */
+/** The brokers lead the partitions in turn. The first replica is the preferred leader. */
 export function replicasOf({ brokerIds }: Layout, topic: TopicLayout, partition: number): number[] {
   return Array.from(
     { length: topic.replicationFactor },

@@ -2,11 +2,12 @@
 import { DEMOTION_KEY } from "../../../../cluster/slow_broker/rules.ts";
 import type { Machine } from "../../core/machine.ts";
 import { InvariantViolationError, type Simulation } from "../../core/simulation.ts";
+import { NodeOutage } from "../../faults/node_outage.ts";
 import { delayFsyncs } from "../../faults/slow_node.ts";
-import { forbidEarlyActions, forbidFencing, forbidNaming } from "./checks.ts";
+import { boundLeaderMoves, forbidEarlyActions, forbidFencing, forbidNaming } from "./checks.ts";
 import type { ClusterFactory, WatchedCluster } from "./cluster.ts";
 import { evenLoad, evenTraffic, Load, type ProducerSpec } from "./load.ts";
-import { randomFault } from "./slow_node_history.ts";
+import { randomFault, randomNode } from "./slow_node_history.ts";
 
 /** Longer than any detection takes, and shorter than `takhin.log.dir.io.timeout.ms`. */
 const DISTURBANCE_MS = 12_000;
@@ -17,6 +18,10 @@ const AFTERMATH_MS = 6000;
 const ROUND_TRIP_MS = 150;
 const PAUSE_MS = 800;
 const PAUSES = 3;
+
+/** These pauses make writes late, but are below the failure timeout of 1.5 seconds. */
+const LONG_PAUSE_MS_MIN = 1100;
+const LONG_PAUSE_MS_MAX = 1300;
 
 /** A hot partition, at a hundredth of its real size. More than one fetch is always outstanding. */
 const HOT_PRODUCERS = 12;
@@ -110,6 +115,20 @@ export function shortPauses(sim: Simulation, createCluster: ClusterFactory): Pro
   });
 }
 
+/** The paused broker may leave the ISRs in which writes wait for it. */
+export async function longPause(sim: Simulation, createCluster: ClusterFactory): Promise<void> {
+  const cluster = createCluster();
+  await cluster.start();
+  boundLeaderMoves(cluster, () => 0);
+  const load = await Load.start(cluster);
+  load.boundLatency();
+  const pause = new NodeOutage("pause", randomNode(cluster));
+  await pause.inject(sim.sleep(sim.between(LONG_PAUSE_MS_MIN, LONG_PAUSE_MS_MAX)));
+  await sim.sleep(AFTERMATH_MS);
+  await load.stop();
+  await load.verify();
+}
+
 /** The other partitions are idle in half of the histories. */
 export function hotPartition(sim: Simulation, createCluster: ClusterFactory): Promise<void> {
   const cluster = createCluster({}, { "replica.fetch.max.bytes": `${HOT_FETCH_BYTES_MAX}` });
@@ -169,7 +188,10 @@ export async function demotionDisabled(
   await cluster.start();
   forbidEarlyActions(cluster);
   const load = await Load.start(cluster);
-  await randomFault(cluster).inject(sim.sleep(DISTURBANCE_MS));
+  const fault = randomFault(cluster);
+  forbidFencing(cluster, (id) => id === fault.machine.id);
+  boundLeaderMoves(cluster, () => 1);
+  await fault.inject(sim.sleep(DISTURBANCE_MS));
   await load.stop();
   await cluster.untilIsrsAreFull();
   await load.verify();

@@ -22,7 +22,7 @@ const RECORD_INTERVAL_MS = 250;
 
 /** The load runs for this long before the first fault. */
 const WARM_UP_MS_MIN = 1000;
-const WARM_UP_MS_MAX = 2000;
+export const WARM_UP_MS_MAX = 2000;
 
 /** A request may have to time out before its batch is sent again. */
 const DRAIN_MS_MAX = 40_000;
@@ -59,7 +59,8 @@ export class Load {
   readonly producers: readonly PacedProducer[];
   private isRunning = true;
 
-  private constructor(private readonly cluster: WatchedCluster, specs: readonly ProducerSpec[]) {
+  /** Starts the producers. */
+  constructor(private readonly cluster: WatchedCluster, specs: readonly ProducerSpec[]) {
     this.producers = specs.map((spec, i) =>
       new PacedProducer(cluster, { ...spec, producerId: FIRST_PRODUCER_ID + i })
     );
@@ -67,6 +68,7 @@ export class Load {
     cluster.sim.watch(runs.then(() => this.isRunning = false));
   }
 
+  /** Starts the producers, and waits until they have warmed up. */
   static async start(
     cluster: WatchedCluster,
     specs: readonly ProducerSpec[] = evenLoad(cluster.layout),

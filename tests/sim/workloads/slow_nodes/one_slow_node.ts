@@ -1,6 +1,7 @@
 /** Histories in which one node is slow, and the cluster must keep serving without it. */
 import type { Simulation } from "../../core/simulation.ts";
-import type { ClusterFactory } from "./cluster.ts";
+import type { ClusterFactory, WatchedCluster } from "./cluster.ts";
+import { type ProducerSpec, WARM_UP_MS_MAX } from "./load.ts";
 import { SlowNodeHistory } from "./slow_node_history.ts";
 
 /** Most faults end before any of Kafka's timeouts. A long one can outlast all of them. */
@@ -16,7 +17,18 @@ const GAPS_MS_MAX = [2000, 8000, 16_000];
 
 const DOWNTIME_MS_MAX = 4000;
 
-function faultDuration(sim: Simulation, durationMsMax: number = FAULT_MS_MAX): Promise<void> {
+/** A leader remembers an acks=1 write for 10 seconds, and these producers pause for longer. */
+const PRODUCER_PAUSE_MS = 12_000;
+const PAUSING_PRODUCERS_PER_BROKER = 8;
+const PAUSING_RECORD_BYTES = 100;
+
+/** Their writes are spread over this time, in which a slow leader is usually replaced. */
+const WRITE_SPREAD_MS = 5000;
+
+export function faultDuration(
+  sim: Simulation,
+  durationMsMax: number = FAULT_MS_MAX,
+): Promise<void> {
   return sim.sleep(sim.between(FAULT_MS_MIN, durationMsMax));
 }
 
@@ -34,6 +46,30 @@ export async function flappingFault(sim: Simulation, createCluster: ClusterFacto
     await history.inject(sim.sleep(sim.between(FLAP_MS_MIN, FLAP_MS_MAX)));
     await sim.sleep(sim.between(FLAP_MS_MIN, gapMsMax));
   }
+  await history.finish();
+}
+
+function pausingProducers(cluster: WatchedCluster): ProducerSpec[] {
+  return Array.from({ length: cluster.topic("idle").partitionCount }, (_, partition) => ({
+    topicPartition: { topic: "idle", partition },
+    acks: "1",
+    recordBytes: PAUSING_RECORD_BYTES,
+    intervalMs: PRODUCER_PAUSE_MS,
+    startMsMax: WRITE_SPREAD_MS,
+  }));
+}
+
+/** The fault starts just before acks=1 producers end a pause. */
+export async function acksOneAfterPause(
+  sim: Simulation,
+  createCluster: ClusterFactory,
+): Promise<void> {
+  const history = await SlowNodeHistory.start(sim, createCluster, {
+    layout: { hasAcksOneTopic: true, idlePartitionsPerBroker: PAUSING_PRODUCERS_PER_BROKER },
+    extraLoad: pausingProducers,
+  });
+  await sim.sleep(PRODUCER_PAUSE_MS - WARM_UP_MS_MAX);
+  await history.inject(faultDuration(sim));
   await history.finish();
 }
 

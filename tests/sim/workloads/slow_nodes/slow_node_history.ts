@@ -1,20 +1,24 @@
 /** The steps and the checks of a history in which one node is slow. */
-import { evictedBy, type PartitionChange } from "../../checks/metadata_watcher.ts";
+import type { PartitionChange } from "../../checks/metadata_watcher.ts";
 import type { Acknowledgment, PacedProducer } from "../../clients/paced_producer.ts";
+import type { LeaderChangeCost } from "../../core/leader_change_cost.ts";
 import type { Machine } from "../../core/machine.ts";
 import type { Simulation } from "../../core/simulation.ts";
-import { SLOWNESS_KINDS, SlowNodeFault } from "../../faults/slow_node.ts";
+import { type NodeFault, SLOWNESS_KINDS, SlowNodeFault } from "../../faults/slow_node.ts";
 import {
   boundChangeRates,
+  boundLeaderMoves,
   checkEarlyShrinks,
+  demotedBy,
+  forbidFencing,
   LEADERSHIP_MOVED,
   SLOW_BROKER_DETECTED,
   slowBrokerReports,
   untilNoneIsNamed,
 } from "./checks.ts";
 import type { ClusterFactory, WatchedCluster } from "./cluster.ts";
-import { replicasOf, shrinkObstacle } from "./layout.ts";
-import { evenTraffic, Load } from "./load.ts";
+import { type LayoutOptions, replicasOf, shrinkObstacle } from "./layout.ts";
+import { evenLoad, evenTraffic, Load, type ProducerSpec } from "./load.ts";
 
 export const EARLY_SHRINK = "slow nodes: early shrink";
 export const EARLY_MOVE = "slow nodes: early move";
@@ -40,46 +44,84 @@ const PROBATION_MS_MAX = 300_000;
 /** The time for retransmissions, reconnects and catching up. */
 const CATCH_UP_MS_MAX = 15_000;
 
+export function randomNode(cluster: WatchedCluster): Machine {
+  const { sim, layout } = cluster;
+  return sim.chance(35) ? cluster.controller : cluster.node(sim.pick(layout.brokerIds));
+}
+
 /** Consecutive seeds cycle through the kinds. The seed also picks the node. */
 export function randomFault(cluster: WatchedCluster): SlowNodeFault {
-  const { sim, network, machines, brokers, layout } = cluster;
+  const { sim, network, machines, layout } = cluster;
   const kind = SLOWNESS_KINDS[sim.seed % SLOWNESS_KINDS.length];
-  const machine = sim.chance(35) ? cluster.controller : sim.pick(brokers);
+  const machine = randomNode(cluster);
   const peers = machines.filter((each) => each !== machine);
   sim.count(`slow nodes: ${kind}`);
   return new SlowNodeFault(network, kind, machine, peers, evenTraffic(layout));
 }
 
+export interface HistoryOptions {
+  readonly layout?: LayoutOptions;
+  readonly config?: Readonly<Record<string, string>>;
+  /** If it is set, the latency of writes has no bound. */
+  readonly leaderChangeCost?: LeaderChangeCost | null;
+  /** Returns the producers that run in addition to `evenLoad`. */
+  readonly extraLoad?: (cluster: WatchedCluster) => ProducerSpec[];
+  /** The default is `randomFault`. */
+  readonly createFault?: (cluster: WatchedCluster) => NodeFault;
+}
+
 export class SlowNodeHistory {
   private readonly sim: Simulation;
-  private readonly fault: SlowNodeFault;
+  readonly fault: NodeFault;
   /** The brokers that were fenced, stopped or killed. Their acks=1 records may be lost, as in Kafka. */
   private readonly failedOver = new Set<number>();
   private stoppedId: number | null = null;
   private hasStoppedController = false;
   private detections = 0;
-  private hasCrashed = false;
+  private crashedId: number | null = null;
+  /** Each period of slowness, stop and crash is one fault. */
+  private faultCount = 0;
   /** Whether a fault has lasted for long enough that a timeout may change ISRs and leaders. */
   private hasTimedOut = false;
 
-  private constructor(private readonly cluster: WatchedCluster, private readonly load: Load) {
+  private constructor(
+    readonly cluster: WatchedCluster,
+    private readonly load: Load,
+    { createFault = randomFault, leaderChangeCost = null }: HistoryOptions,
+  ) {
     this.sim = cluster.sim;
-    this.fault = randomFault(cluster);
+    this.fault = createFault(cluster);
     checkEarlyShrinks(cluster, () => !this.hasTimedOut);
     boundChangeRates(cluster);
-    load.boundLatency((producer) => !this.hasCrashed && this.canAvoidSlowNode(producer));
+    boundLeaderMoves(cluster, () => this.faultCount);
+    forbidFencing(
+      cluster,
+      (id) => [this.fault.machine.id, this.stoppedId, this.crashedId].includes(id),
+    );
+    if (leaderChangeCost === null) {
+      load.boundLatency((producer) => this.crashedId === null && this.canAvoidSlowNode(producer));
+    }
     this.observe();
   }
 
-  static async start(sim: Simulation, createCluster: ClusterFactory): Promise<SlowNodeHistory> {
-    const hasAcksOneTopic = sim.chance(30);
+  static async start(
+    sim: Simulation,
+    createCluster: ClusterFactory,
+    options: HistoryOptions = {},
+  ): Promise<SlowNodeHistory> {
+    const { hasAcksOneTopic = sim.chance(30) } = options.layout ?? {};
     // A preferred election returns leaderships to a flapping node, but may lose acks=1 records.
     const rebalanceSeconds = hasAcksOneTopic ? "300" : sim.pick(["300", "5"]);
-    const cluster = createCluster({ hasAcksOneTopic }, {
+    const cluster = createCluster({ ...options.layout, hasAcksOneTopic }, {
       "leader.imbalance.check.interval.seconds": rebalanceSeconds,
+      ...options.config,
     });
+    for (const broker of cluster.brokers) {
+      broker.leaderChangeCost = options.leaderChangeCost ?? null;
+    }
     await cluster.start();
-    return new SlowNodeHistory(cluster, await Load.start(cluster));
+    const producers = [...evenLoad(cluster.layout), ...options.extraLoad?.(cluster) ?? []];
+    return new SlowNodeHistory(cluster, await Load.start(cluster, producers), options);
   }
 
   private observe(): void {
@@ -97,7 +139,7 @@ export class SlowNodeHistory {
   }
 
   private isEarlyShrink(change: PartitionChange): boolean {
-    return !this.hasTimedOut && evictedBy(change).length > 0;
+    return !this.hasTimedOut && demotedBy(change).length > 0;
   }
 
   /** Whether the partition does not need the slow node, as a leader or in its ISR. */
@@ -115,6 +157,8 @@ export class SlowNodeHistory {
   /** Whether the controller lacks the reports that justify a move, as `docs/reference/limits.md` states. */
   private get mayKeepLeaderships(): boolean {
     const { fault, cluster: { layout } } = this;
+    // A paused leader cannot redirect its producers.
+    if (fault.kind === "pause") return true;
     // A voter reaches a new controller only after it has stored the new epoch.
     const isVoter = layout.voterIds.includes(fault.machine.id);
     if (fault.isDiskFault) return isVoter && this.hasStoppedController;
@@ -149,7 +193,9 @@ export class SlowNodeHistory {
     const { sim, fault } = this;
     const timeoutMs = fault.isDiskFault ? IO_TIMEOUT_MS : LAG_TIMEOUT_MS;
     const timer = sim.clock.schedule(timeoutMs, () => this.hasTimedOut = true);
+    this.faultCount++;
     await fault.inject(until.then(() => {}));
+    if (fault.kind === "kill") this.failedOver.add(fault.machine.id);
     timer.cancel();
     const reports = slowBrokerReports(this.cluster);
     if (reports.some(({ slowId }) => slowId === fault.machine.id)) sim.count(SLOW_NODE_REPORTED);
@@ -160,6 +206,7 @@ export class SlowNodeHistory {
     const { sim, cluster, fault } = this;
     const machine = sim.pick(cluster.brokers.filter((each) => each !== fault.machine));
     this.stoppedId = machine.id;
+    this.faultCount++;
     this.hasStoppedController = machine === cluster.controller;
     this.failedOver.add(machine.id);
     await cluster.within(`node ${machine.id} shuts down`, machine.stop());
@@ -181,7 +228,8 @@ export class SlowNodeHistory {
     if (change === null) return null;
     await sim.sleep(sim.between(0, sim.pick(CRASH_DELAYS_MS_MAX)));
     const victim = cluster.node(sim.pick(change.after.isr));
-    this.hasCrashed = true;
+    this.crashedId = victim.id;
+    this.faultCount++;
     victim.crash(sim.chance(70) && !this.isLastReplica(victim) ? "power lost" : "killed");
     this.failedOver.add(victim.id);
     sim.count(CRASH_AFTER_SHRINK);
