@@ -1,6 +1,6 @@
 /** The steps and the checks of a history in which one node is slow. */
 import type { PartitionChange } from "../../checks/metadata_watcher.ts";
-import type { Acknowledgment, PacedProducer } from "../../clients/paced_producer.ts";
+import type { PacedProducer } from "../../clients/paced_producer.ts";
 import type { LeaderChangeCost } from "../../core/leader_change_cost.ts";
 import type { Machine } from "../../core/machine.ts";
 import type { Simulation } from "../../core/simulation.ts";
@@ -17,6 +17,7 @@ import {
   untilNoneIsNamed,
 } from "./checks.ts";
 import type { ClusterFactory, WatchedCluster } from "./cluster.ts";
+import { KafkaFailovers } from "./kafka_failovers.ts";
 import { type LayoutOptions, replicasOf, shrinkObstacle } from "./layout.ts";
 import { evenLoad, evenTraffic, Load, type ProducerSpec } from "./load.ts";
 
@@ -73,8 +74,7 @@ export interface HistoryOptions {
 export class SlowNodeHistory {
   private readonly sim: Simulation;
   readonly fault: NodeFault;
-  /** The brokers that were fenced, stopped or killed. Their acks=1 records may be lost, as in Kafka. */
-  private readonly failedOver = new Set<number>();
+  private readonly failovers: KafkaFailovers;
   private stoppedId: number | null = null;
   private hasStoppedController = false;
   private detections = 0;
@@ -91,6 +91,7 @@ export class SlowNodeHistory {
   ) {
     this.sim = cluster.sim;
     this.fault = createFault(cluster);
+    this.failovers = new KafkaFailovers(cluster);
     checkEarlyShrinks(cluster, () => !this.hasTimedOut);
     boundChangeRates(cluster);
     boundLeaderMoves(cluster, () => this.faultCount);
@@ -135,7 +136,6 @@ export class SlowNodeHistory {
     watcher.changeListeners.push((change) => {
       if (this.isEarlyShrink(change)) sim.count(EARLY_SHRINK);
     });
-    watcher.fenceListeners.push((id) => this.failedOver.add(id));
   }
 
   private isEarlyShrink(change: PartitionChange): boolean {
@@ -194,8 +194,8 @@ export class SlowNodeHistory {
     const timeoutMs = fault.isDiskFault ? IO_TIMEOUT_MS : LAG_TIMEOUT_MS;
     const timer = sim.clock.schedule(timeoutMs, () => this.hasTimedOut = true);
     this.faultCount++;
+    if (fault.kind === "kill") this.failovers.onFailed(fault.machine.id);
     await fault.inject(until.then(() => {}));
-    if (fault.kind === "kill") this.failedOver.add(fault.machine.id);
     timer.cancel();
     const reports = slowBrokerReports(this.cluster);
     if (reports.some(({ slowId }) => slowId === fault.machine.id)) sim.count(SLOW_NODE_REPORTED);
@@ -208,8 +208,8 @@ export class SlowNodeHistory {
     this.stoppedId = machine.id;
     this.faultCount++;
     this.hasStoppedController = machine === cluster.controller;
-    this.failedOver.add(machine.id);
     await cluster.within(`node ${machine.id} shuts down`, machine.stop());
+    this.failovers.onFailed(machine.id);
     return machine;
   }
 
@@ -231,7 +231,7 @@ export class SlowNodeHistory {
     this.crashedId = victim.id;
     this.faultCount++;
     victim.crash(sim.chance(70) && !this.isLastReplica(victim) ? "power lost" : "killed");
-    this.failedOver.add(victim.id);
+    this.failovers.onFailed(victim.id);
     sim.count(CRASH_AFTER_SHRINK);
     return victim;
   }
@@ -270,12 +270,6 @@ export class SlowNodeHistory {
     await cluster.untilIsrsAreFull(deadlineMs - sim.nowMs);
     await untilNoneIsNamed(cluster, deadlineMs);
     await load.stop();
-    await load.verify((record) => this.mayLoseAcksOne(record));
-  }
-
-  private mayLoseAcksOne({ leader }: Acknowledgment): boolean {
-    const { kind, machine } = this.fault;
-    if (this.failedOver.has(leader)) return true;
-    return leader === machine.id && (kind === "blockedPort" || this.hasTimedOut);
+    await load.verify((record) => this.failovers.mayLose(record));
   }
 }
