@@ -73,11 +73,14 @@ export function boundLeaderMoves({ sim, watcher }: WatchedCluster, faultCount: (
     const previous = leaders.ids.at(-1)!;
     if (after.leader < 0 || after.leader === previous) return;
     leaders.ids.push(after.leader);
-    if (after.replicas.includes(previous)) leaders.moves++;
+    if (!after.replicas.includes(previous)) return;
+    leaders.moves++;
+    // The return to the preferred leader counts even if the history ends before the next election.
+    const returns = after.leader === after.replicas[0] ? 0 : 1;
     const movesMax = LEADER_MOVES_PER_FAULT_MAX * faultCount();
-    if (leaders.moves <= movesMax) return;
+    if (leaders.moves + returns <= movesMax) return;
     sim.fail(
-      `expected the leader of ${name} to move at most ${movesMax} times, ` +
+      `expected the leader of ${name} to move at most ${movesMax} times, including its return, ` +
         `but its leaders were ${leaders.ids.join(", ")}`,
     );
   });

@@ -1,15 +1,21 @@
 /** Histories in which replicas move to a spare broker. */
 import { ConfigResourceType } from "../../../../cluster/image/metadata_image.ts";
 import { REASSIGNMENT_RATE } from "../../../../config/reassignment_keys.ts";
+import { ErrorCode } from "../../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";
 import type { AdminClient } from "../../clients/admin_client.ts";
 import type { Simulation } from "../../core/simulation.ts";
-import { boundLeaderMoves, forbidFencing, slowBrokerReports } from "./checks.ts";
+import {
+  boundLeaderMoves,
+  forbidFencing,
+  SLOW_BROKER_DETECTED,
+  slowBrokerReports,
+} from "./checks.ts";
 import { ADMIN_TIMEOUT_MS, type ClusterFactory, type WatchedCluster } from "./cluster.ts";
-import { replicasOf } from "./layout.ts";
+import { type Layout, replicasOf } from "./layout.ts";
 import { Load, type ProducerSpec } from "./load.ts";
 import { faultDuration } from "./one_slow_node.ts";
-import { SlowNodeHistory } from "./slow_node_history.ts";
+import { probationMs, SlowNodeHistory } from "./slow_node_history.ts";
 
 /** The load runs for `BACKLOG_MS` first, so a new replica of a busy partition needs several fetches. */
 const DRAIN_CONFIG = { "replica.fetch.max.bytes": "20000" };
@@ -23,51 +29,63 @@ const OFFSET_MS_MAX = 5000;
 
 const COMPLETION_MS_MAX = 90_000;
 
-/** The new broker's link carries the load with ease, but needs `COPY_MS` for the idle topic. */
+/** The new broker's link carries the load with ease, but needs `COPY_MS` for two idle partitions. */
 const LINK_BYTES_PER_SECOND = 200_000;
-const COPY_MS = 25_000;
+const COPY_MS = 20_000;
+const COPIED_PARTITIONS = 2;
 const BULK_RECORD_BYTES = 16_000;
-const FETCH_BYTES_MAX = [50_000, 200_000, 500_000];
+const FETCH_BYTES_MAX = [50_000, 100_000, 200_000];
 
 /** A write that takes this long may have waited for the new broker. */
 const WAITED_MS_MIN = 500;
 
-/** A broker may stay named for this long after such a write: its first probation, and the age of a report. */
-const NAMED_MS_MAX = 15_000;
+/** After such a write, a broker may stay named for its probation and for this age of a report. */
+const REPORT_AGE_MS_MAX = 5000;
 const CHECK_INTERVAL_MS = 500;
 
-/** Starts to move every replica of a broker to the spare one. */
-async function drain({ layout }: WatchedCluster, admin: AdminClient, id: number): Promise<void> {
-  const topics = layout.topics.map((topic) => ({
-    name: topic.name,
-    partitions: Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
+interface Move {
+  readonly topic: string;
+  readonly partitionIndex: number;
+  readonly replicas: number[];
+}
+
+/** Returns the moves that replace a broker with the spare one. */
+function planDrain(layout: Layout, id: number): Move[] {
+  return layout.topics.flatMap((topic) =>
+    Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
+      topic: topic.name,
       partitionIndex,
       replicas: replicasOf(layout, topic, partitionIndex).map((each) =>
         each === id ? layout.spareId! : each
       ),
-    })),
-  }));
+    }))
+  ).filter(({ replicas }) => replicas.includes(layout.spareId!));
+}
+
+async function startMoves(admin: AdminClient, moves: readonly Move[]): Promise<void> {
+  const byTopic = Map.groupBy(moves, ({ topic }) => topic);
+  const topics = Array.from(byTopic, ([name, partitions]) => ({ name, partitions }));
   await admin.request(
     AlterPartitionReassignments,
     1,
     { topics, timeoutMs: ADMIN_TIMEOUT_MS },
-    ({ errorCode, responses }) =>
-      errorCode ||
-      (responses.flatMap(({ partitions }) => partitions).find((each) => each.errorCode)
-        ?.errorCode ?? 0),
+    (response) => {
+      const results = [response, ...response.responses.flatMap(({ partitions }) => partitions)];
+      return results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode ??
+        ErrorCode.NONE;
+    },
   );
 }
 
-function untilDrained(cluster: WatchedCluster, id: number): Promise<void> {
+function untilMoved(cluster: WatchedCluster, moves: readonly Move[]): Promise<void> {
   const problems = () =>
-    [...cluster.watcher.image.topicsByName.values()].flatMap(({ name, partitions }) =>
-      partitions.flatMap(({ replicas, isr }, index) =>
-        replicas.includes(id)
-          ? [`${name}-${index} has replicas [${replicas}] and ISR [${isr}]`]
-          : []
-      )
-    );
-  return cluster.until(`broker ${id} is drained`, problems, COMPLETION_MS_MAX);
+    moves.flatMap(({ topic, partitionIndex, replicas: target }) => {
+      const { replicas, isr } =
+        cluster.watcher.image.topicsByName.get(topic)!.partitions[partitionIndex];
+      if (`${replicas}` === `${target}`) return [];
+      return [`${topic}-${partitionIndex} has replicas [${replicas}] and ISR [${isr}]`];
+    });
+  return cluster.until("the reassignments complete", problems, COMPLETION_MS_MAX);
 }
 
 /** The operator drains a broker, with or without a throttle, before or after it becomes slow. */
@@ -82,6 +100,7 @@ export async function slowNodeDrained(
   });
   const { cluster, cluster: { layout }, fault: { machine } } = history;
   const id = machine.roles === "controller" ? sim.pick(layout.brokerIds) : machine.id;
+  const moves = planDrain(layout, id);
   const admin = cluster.createAdmin([layout.spareId!]);
   const setThrottle = (rate: string | null) =>
     admin.alterConfig(ConfigResourceType.BROKER, "", REASSIGNMENT_RATE, rate);
@@ -89,7 +108,7 @@ export async function slowNodeDrained(
   const isThrottled = sim.chance(70);
   const startDrain = async () => {
     if (isThrottled) await setThrottle(`${THROTTLE_BYTES_PER_SECOND}`);
-    await drain(cluster, admin, id);
+    await startMoves(admin, moves);
   };
   const offset = () => sim.sleep(sim.between(0, OFFSET_MS_MAX));
   if (sim.chance(50)) {
@@ -100,13 +119,13 @@ export async function slowNodeDrained(
     await history.inject(faultDuration(sim));
   }
   if (isThrottled) await setThrottle(null);
-  await untilDrained(cluster, id);
+  await untilMoved(cluster, moves);
   await history.finish();
 }
 
 /** Writes as much to the idle topic as the new broker copies in `COPY_MS`. */
 async function fillIdleTopic(cluster: WatchedCluster): Promise<void> {
-  const { partitionCount, replicationFactor } = cluster.topic("idle");
+  const { partitionCount } = cluster.topic("idle");
   const specs = Array.from({ length: partitionCount }, (_, partition): ProducerSpec => ({
     topicPartition: { topic: "idle", partition },
     // These producers are not idempotent, so their IDs can be used again.
@@ -114,7 +133,7 @@ async function fillIdleTopic(cluster: WatchedCluster): Promise<void> {
     recordBytes: BULK_RECORD_BYTES,
     intervalMs: 0,
   }));
-  const records = LINK_BYTES_PER_SECOND * COPY_MS / 1000 / BULK_RECORD_BYTES / replicationFactor;
+  const records = LINK_BYTES_PER_SECOND * COPY_MS / 1000 / BULK_RECORD_BYTES / COPIED_PARTITIONS;
   const load = new Load(cluster, specs);
   const problems = () =>
     load.producers.some((each) => each.acknowledgments.length < records) ? ["timed out"] : [];
@@ -126,18 +145,21 @@ async function fillIdleTopic(cluster: WatchedCluster): Promise<void> {
 /** A broker may be named as slow only if a write has recently waited. */
 function forbidNamingWithoutWaits(cluster: WatchedCluster, { producers }: Load): void {
   const { sim } = cluster;
+  let detections = 0;
+  cluster.onLogLine(SLOW_BROKER_DETECTED, () => detections++);
   cluster.every(CHECK_INTERVAL_MS, () => {
     const report = slowBrokerReports(cluster).at(0);
     if (report === undefined) return;
+    const namedMsMax = probationMs(detections) + REPORT_AGE_MS_MAX;
     const hasWaited = producers.some(({ waitedMs, acknowledgments }) =>
       waitedMs >= WAITED_MS_MIN ||
       acknowledgments.some(({ createdMs, latencyMs }) =>
-        latencyMs >= WAITED_MS_MIN && createdMs + latencyMs >= sim.nowMs - NAMED_MS_MAX
+        latencyMs >= WAITED_MS_MIN && createdMs + latencyMs >= sim.nowMs - namedMsMax
       )
     );
     if (hasWaited) return;
     sim.fail(
-      `expected no slow broker, because no write has waited for ${NAMED_MS_MAX} ms, ` +
+      `expected no slow broker, because no write has waited for ${namedMsMax} ms, ` +
         `but node ${report.nodeId} reports: ${report.text}`,
     );
   });
@@ -159,9 +181,11 @@ export async function newBrokerSaturated(
   boundLeaderMoves(cluster, () => 1);
   forbidNamingWithoutWaits(cluster, load);
   cluster.network.quality.limitBandwidth(layout.spareId!, "inbound", LINK_BYTES_PER_SECOND);
-  const id = sim.pick(layout.brokerIds);
-  await drain(cluster, cluster.createAdmin(), id);
-  await untilDrained(cluster, id);
+  // Writes must wait for a leader, and for a follower that its ISR needs, so the new broker becomes neither.
+  const moves = planDrain(layout, sim.pick(layout.brokerIds))
+    .filter(({ topic, replicas }) => topic !== "varied" && replicas[0] !== layout.spareId);
+  await startMoves(cluster.createAdmin(), moves);
+  await untilMoved(cluster, moves);
   await load.stop();
   await cluster.untilIsrsAreFull(COMPLETION_MS_MAX);
   await load.verify();

@@ -45,6 +45,12 @@ const PROBATION_MS_MAX = 300_000;
 /** The time for retransmissions, reconnects and catching up. */
 const CATCH_UP_MS_MAX = 15_000;
 
+/** Returns the longest probation of a broker that has been named this often. */
+export function probationMs(detections: number): number {
+  const relapses = Math.max(0, detections - 1);
+  return Math.min(PROBATION_MS_MIN * 2 ** relapses, PROBATION_MS_MAX);
+}
+
 export function randomNode(cluster: WatchedCluster): Machine {
   const { sim, layout } = cluster;
   return sim.chance(35) ? cluster.controller : cluster.node(sim.pick(layout.brokerIds));
@@ -264,9 +270,7 @@ export class SlowNodeHistory {
   async finish(): Promise<void> {
     const { sim, cluster, load } = this;
     if (sim.chance(60)) await load.stop();
-    const relapses = Math.max(0, this.detections - 1);
-    const probationMs = Math.min(PROBATION_MS_MIN * 2 ** relapses, PROBATION_MS_MAX);
-    const deadlineMs = sim.nowMs + probationMs + CATCH_UP_MS_MAX;
+    const deadlineMs = sim.nowMs + probationMs(this.detections) + CATCH_UP_MS_MAX;
     await cluster.untilIsrsAreFull(deadlineMs - sim.nowMs);
     await untilNoneIsNamed(cluster, deadlineMs);
     await load.stop();
