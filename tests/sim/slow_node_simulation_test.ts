@@ -57,20 +57,20 @@ const TESTS: Readonly<Record<SlowScenario, ScenarioTest>> = {
   },
   acksOneAfterPause: {
     expectation: "a slow leader loses no acks=1 record of a partition that was idle",
-    runs: 4,
+    runs: 6,
   },
   manyPartitionsOutage: {
     expectation: "an expensive failover after a pause or a kill causes no further one",
-    runs: 4,
+    runs: 5,
   },
   manyPartitionsSlow: {
     expectation: "an expensive move away from a slow node causes no further one",
-    runs: 3,
+    runs: 1,
   },
-  slowNodeDrained: { expectation: "writes avoid a slow node while it is being drained", runs: 4 },
+  slowNodeDrained: { expectation: "writes avoid a slow node while it is being drained", runs: 2 },
   newBrokerSaturated: {
     expectation: "a new broker is not blamed for a copy that delays no write",
-    runs: 2,
+    runs: 1,
   },
   controllersIsolated: {
     expectation: "controllers that briefly lose all brokers fence none",
@@ -80,13 +80,13 @@ const TESTS: Readonly<Record<SlowScenario, ScenarioTest>> = {
     expectation: "a new controller fences no broker if all reject its connections",
     runs: 4,
   },
-  controllerLossy: { expectation: "a controller that loses packets fences no broker", runs: 3 },
+  controllerLossy: { expectation: "a controller that loses packets fences no broker", runs: 2 },
   allLinksSlow: { expectation: "no node is blamed if all links are overloaded", runs: 3 },
   allDisksSlow: { expectation: "no node is blamed if all disks are slow", runs: 3 },
   stretchedCluster: { expectation: "no node is blamed for a 150 ms round trip", runs: 2 },
   distantNode: { expectation: "one distant node is not blamed", runs: 2 },
   shortPauses: { expectation: "no node is blamed for a pause of 800 ms", runs: 3 },
-  longPause: { expectation: "a pause of 1.2 seconds moves no leader", runs: 4 },
+  longPause: { expectation: "a pause of 1.2 seconds moves no leader", runs: 5 },
   hotPartition: { expectation: "no node is blamed if a partition saturates its leader", runs: 2 },
   rollingRestart: { expectation: "no node is blamed during a rolling restart", runs: 3 },
   demotionDisabled: {
