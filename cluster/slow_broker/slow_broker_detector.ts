@@ -197,8 +197,9 @@ export class SlowBrokerDetector {
     const hasSlowDisk = delayed.some((link) => isFlush(link) && link.longestMs >= LATE_MS);
     // Delays between just two brokers do not show which is at fault, so wait for evidence from a third.
     const isSettled = peersOf(id, delayed).length > 1 || nowMs - decision.sinceMs >= LATE_MS;
-    // The waits that a pause has caused are reported for up to a second after its end.
-    const isRunning = this.links.reportedForMs(id) >= LATE_MS;
+    // Others report the waits that its pause has caused for up to a second afterward. It counts none itself.
+    const isRunning = this.links.reportedForMs(id) >= LATE_MS ||
+      delayed.some(({ leader, longestMs }) => leader === id && longestMs >= LATE_MS);
     decision.losesLeadership ||= isRunning && (hasSlowDisk || (delayed.length > 1 && isSettled));
     if (own.some((link) => link.longestMs >= LATE_MS)) decision.why = describeFault(id, own);
   }

@@ -78,9 +78,10 @@ export class SlowLinks {
       .map(([sender]) => sender);
   }
 
-  /** Returns the leaders from which a follower gets no response. */
-  silentLeaders(): number[] {
-    const slowLeaders = [...this.reports.values()].flatMap(({ slowLeaders }) => slowLeaders);
+  /** Returns the leaders from which a follower gets no response. The `faultyIds` are no witnesses. */
+  silentLeaders(faultyIds: readonly number[]): number[] {
+    const slowLeaders = [...this.reports]
+      .flatMap(([sender, { slowLeaders }]) => faultyIds.includes(sender) ? [] : slowLeaders);
     return slowLeaders.filter(({ isSilent }) => isSilent).map(({ brokerId }) => brokerId);
   }
 

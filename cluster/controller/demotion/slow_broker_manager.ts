@@ -10,7 +10,7 @@ import type {
   WaitResponse,
 } from "../../../protocol/wait_report.ts";
 import type { RaftListener } from "../../../raft/raft_listener.ts";
-import type { MetadataImage } from "../../image/metadata_image.ts";
+import { isActive, type MetadataImage } from "../../image/metadata_image.ts";
 import { DEMOTION_KEY } from "../../slow_broker/rules.ts";
 import { SlowBrokerDetector } from "../../slow_broker/slow_broker_detector.ts";
 import { requireBroker } from "../brokers.ts";
@@ -86,8 +86,8 @@ export class SlowBrokerManager implements RaftListener {
     const { controller, clock } = this.options;
     controller.inspect((context) => requireBroker(sender, brokerEpoch, context));
     const { image } = this;
-    // The detector keeps an entry for each ID.
-    const unreachable = report.unreachable.filter((id) => image.brokers.has(id));
+    // The time for which a broker was down must not count against it once it has returned.
+    const unreachable = report.unreachable.filter((id) => isActive(image, id));
     this.detector.report(sender, { ...report, unreachable }, image, clock.monotonic());
     this.timer ??= every(clock, CHECK_INTERVAL_MS, () => this.check());
     this.act();
@@ -128,10 +128,8 @@ export class SlowBrokerManager implements RaftListener {
 
   private async submit(actions: readonly EarlyAction[]): Promise<void> {
     const { detector, options: { controller, logger, clock } } = this;
-    const faultyIds = [
-      ...actions.map(({ brokerId }) => brokerId),
-      ...detector.links.silentLeaders(),
-    ];
+    const targetIds = actions.map(({ brokerId }) => brokerId);
+    const faultyIds = [...targetIds, ...detector.links.silentLeaders(targetIds)];
     try {
       for (const action of actions) {
         const names = await controller.submitUnconfirmed((context) => actEarly(action, context));

@@ -12,13 +12,16 @@ import type { Simulation } from "../core/simulation.ts";
 /** Two changes of one partition within this time are reported as one. */
 const POLL_MS = 4;
 
+/** A change may be committed this long after the broker has responded again. */
+const UNRESPONSIVE_MEMORY_MS = 1000;
+
 export interface PartitionChange {
   readonly topic: string;
   /** The topic and the partition index. */
   readonly name: string;
   readonly before: PartitionImage;
   readonly after: PartitionImage;
-  /** The replicas whose brokers were down, fenced or shutting down, or have registered again. */
+  /** The replicas whose brokers were down, unresponsive, fenced or shutting down, or have registered again. */
   readonly unavailable: readonly number[];
 }
 
@@ -36,6 +39,8 @@ export class MetadataWatcher {
   image: MetadataImage = EMPTY_IMAGE;
   readonly changeListeners: ((change: PartitionChange) => void)[] = [];
   readonly fenceListeners: ((brokerId: number) => void)[] = [];
+  /** When the active controller last got no response from each broker. */
+  private readonly unresponsiveMs = new Map<number, number>();
 
   constructor(private readonly sim: Simulation, private readonly machines: readonly Machine[]) {}
 
@@ -44,8 +49,11 @@ export class MetadataWatcher {
     const previous = this.image;
     for (const { broker } of this.machines) {
       if (broker === null) continue;
-      const { image } = internalsOf(broker).metadata.loader;
+      const { metadata: { loader: { image } }, services } = internalsOf(broker);
       if (image.offset > this.image.offset) this.image = image;
+      for (const id of services.heartbeatManager.unresponsiveBrokers()) {
+        this.unresponsiveMs.set(id, this.sim.nowMs);
+      }
     }
     if (this.image !== previous) {
       this.reportFencing(previous);
@@ -76,7 +84,10 @@ export class MetadataWatcher {
   }
 
   private isAvailable(id: number, previous: MetadataImage): boolean {
-    const { image, machines } = this;
+    const { image, machines, sim } = this;
+    if (sim.nowMs - (this.unresponsiveMs.get(id) ?? -Infinity) < UNRESPONSIVE_MEMORY_MS) {
+      return false;
+    }
     return machines.some((machine) => machine.id === id && machine.broker !== null) &&
       isActive(previous, id) && isActive(image, id) &&
       previous.brokers.get(id)?.epoch === image.brokers.get(id)?.epoch;

@@ -7,6 +7,7 @@ import { shrinkObstacle } from "./layout.ts";
 
 export const SLOW_BROKER_DETECTED = /^detected a slow broker/;
 export const LEADERSHIP_MOVED = /^moved leadership away from a slow broker/;
+const BROKER_BYPASSED = /^bypassed an unresponsive broker/;
 
 const MINUTE_MS = 60_000;
 
@@ -128,11 +129,16 @@ export async function untilNoneIsNamed(cluster: WatchedCluster, deadlineMs: numb
   }
 }
 
-/** Only a faulty broker may be fenced. */
+/** Only a faulty broker may be fenced, or bypassed as unresponsive. */
 export function forbidFencing(
-  { sim, watcher }: WatchedCluster,
+  cluster: WatchedCluster,
   isFaulty: (id: number) => boolean = () => false,
 ): void {
+  const { sim, watcher } = cluster;
+  cluster.onLogLine(BROKER_BYPASSED, (line) => {
+    const id = Number(/"broker":(\d+)/.exec(line)![1]);
+    if (!isFaulty(id)) sim.fail(`expected no healthy broker to be bypassed, but node ${id} was`);
+  });
   watcher.fenceListeners.push((id) => {
     if (!isFaulty(id)) sim.fail(`expected no healthy broker to be fenced, but node ${id} was`);
   });
