@@ -199,7 +199,7 @@ export class SlowBrokerDetector {
     const isSettled = peersOf(id, delayed).length > 1 || nowMs - decision.sinceMs >= LATE_MS;
     // Others report the waits that its pause has caused for up to a second afterward. It counts none itself.
     const isRunning = this.links.reportedForMs(id) >= LATE_MS ||
-      delayed.some(({ leader, longestMs }) => leader === id && longestMs >= LATE_MS);
+      delayed.some(({ leader }) => leader === id);
     decision.losesLeadership ||= isRunning && (hasSlowDisk || (delayed.length > 1 && isSettled));
     if (own.some((link) => link.longestMs >= LATE_MS)) decision.why = describeFault(id, own);
   }
