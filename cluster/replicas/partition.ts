@@ -607,9 +607,17 @@ export class Partition extends Watchable {
     this.heldAcksOffset = 0;
   }
 
-  /** See `PartitionWaits.offerMove`. Returns false if this broker is not the leader. */
-  offerMove(): boolean {
-    return this.leadership?.waits.offerMove(this.log.highWatermark, this.host.nowMs()) ?? false;
+  /**
+   * Offers to be replaced early if the partition is being written, and returns whether it did. A leader that
+   * `isUnreachable` also offers a new partition, whose ISR would otherwise shrink to that leader.
+   */
+  offerMove(isUnreachable = false): boolean {
+    const { leadership, log: { highWatermark } } = this;
+    if (leadership === null) return false;
+    const nowMs = this.host.nowMs();
+    const isNeeded = leadership.waits.isWritten(highWatermark, nowMs) ||
+      (isUnreachable && leadership.awaitsFirstFetch);
+    return isNeeded && leadership.waits.offerMove(highWatermark, nowMs);
   }
 
   private skippedAppend(): AppendInfo {

@@ -199,7 +199,11 @@ export class Replication implements PartitionHost {
     const { clock } = this.options;
     this.timers = [
       every(clock, this.lagMsMax() / 2, () => {
-        this.scans.run("shrink ISRs", (partition) => partition.maybeShrinkIsr());
+        this.scans.run("shrink ISRs", (partition) => {
+          // This broker may be unreachable, and can then hand the partition over before the next check.
+          if (partition.leadership?.awaitsFirstFetch) this.waits.requestReport();
+          partition.maybeShrinkIsr();
+        });
       }),
       aboutEvery(clock, SESSION_CHECK_MS, () => {
         this.checkSession();

@@ -47,13 +47,16 @@ export class PartitionWaits {
     this.earlyAckOffset = Math.max(this.earlyAckOffset, endOffset);
   }
 
-  /** Offers a move if the partition is being written, and only with acks=all. Returns whether it did. */
+  /** Whether the partition is being written with acks=all, or such a write still waits. */
+  isWritten(highWatermark: number, nowMs: number): boolean {
+    return highWatermark < this.awaitedOffset || nowMs - this.acksAllMs < RECENT_WRITE_MS;
+  }
+
+  /** Offers a move unless the partition has acks=1 producers. Returns whether it did. */
   offerMove(highWatermark: number, nowMs: number): boolean {
-    const isWritten = highWatermark < this.awaitedOffset ||
-      nowMs - this.acksAllMs < RECENT_WRITE_MS;
-    const hasAcksOneWrites = highWatermark < this.earlyAckOffset ||
-      nowMs - this.acksOneMs < RECENT_WRITE_MS;
-    if (!isWritten || hasAcksOneWrites) return false;
+    if (highWatermark < this.earlyAckOffset || nowMs - this.acksOneMs < RECENT_WRITE_MS) {
+      return false;
+    }
     this.offeredMs = nowMs;
     return true;
   }

@@ -14,6 +14,8 @@ const PENDING_MS = 200;
 
 const SLOW_FSYNC_MS = 50;
 
+const MOVE_OFFER_MS = 20_000;
+
 /** Longer than `broker.session.timeout.ms`, and shorter than `offsets.commit.timeout.ms`. */
 const LONG_STALL_MS = 4800;
 
@@ -80,7 +82,11 @@ for (const layout of ON_ONE_MACHINE) {
       await arrange(cluster, layout, -1);
       // This includes a record that was acknowledged while another machine had it.
       assertEquals(fsyncedOn(cluster, isr), isr.map(() => 1));
-      const committed = ["before"];
+      // The first acks=1 writes after others with acks=all wait for the ISR (ADR 69).
+      await cluster.sim.sleep(MOVE_OFFER_MS);
+      await cluster.produce("t", ["first"], 1);
+      await cluster.sim.sleep(PENDING_MS);
+      const committed = ["before", "first"];
       for (const id of isr) {
         const resume = stall(cluster, id);
         const written = cluster.produce("t", [`all ${id}`]);

@@ -1,20 +1,29 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { errorName } from "../../../protocol/errors.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../clusters/scripted_cluster.ts";
 import { CLIENT_PORT } from "../core/machine.ts";
 import { FIREWALL_ACTIONS } from "../core/network.ts";
 import { LINKS, peersOf, runWithLoad } from "./loaded_cluster.ts";
 
 for (const action of FIREWALL_ACTIONS) {
   for (const role of ["active controller", "broker"]) {
-    Deno.test(`handover: an unreachable ${role} leads nothing until its port opens (${action})`, () =>
+    Deno.test(`handover: an unreachable ${role} leads nothing that is written or new until its port opens (${action})`, () =>
       runWithLoad(async (cluster, load) => {
         const controller = await cluster.activeController();
         const faulty = role === "broker" ? peersOf(controller)[0] : controller;
         const peers = peersOf(faulty);
         await cluster.createTopic("idle", [faulty, peers[0]]);
+        await cluster.sim.sleep(1_000);
         for (const id of peers) cluster.network.closePort(id, faulty, CLIENT_PORT, action);
         await load.writesSucceed();
         await cluster.createTopic("new", [faulty, ...peers]);
         await cluster.sim.sleep(6_000);
+        assertEquals(cluster.leaderOf("idle"), faulty);
+        using client = await cluster.connect(faulty);
+        const { errorCode } = await produceBatch(client, "idle", batchOf(["a"]));
+        assertEquals(errorName(errorCode), "NOT_LEADER_OR_FOLLOWER");
+        await cluster.sim.sleep(1_000);
         const topics = [`t${faulty}`, "idle", "new"];
         for (const topic of topics) {
           const { leaderEpoch, isrSize, replicaCount } = cluster.replicaOn(faulty, topic)!;
@@ -50,6 +59,15 @@ for (const action of FIREWALL_ACTIONS) {
       assertEquals(load.leaderEpochs, [0, 0, 0]);
     }));
 }
+
+Deno.test("handover: an unreachable leader without any traffic hands over a new partition before its ISR shrinks", () =>
+  ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+    for (const id of [1, 3]) cluster.network.closePort(id, 2, CLIENT_PORT, "reject");
+    await cluster.createTopic("new", [2, 1, 3]);
+    await cluster.sim.sleep(50_000);
+    assertEquals(cluster.leaderOf("new"), 1);
+    assertEquals(cluster.replicaOn(1, "new")!.isrSize, 3);
+  }));
 
 Deno.test("handover: a follower that reaches no broker takes over nothing, and its removal is logged", () =>
   runWithLoad(async (cluster, load) => {
