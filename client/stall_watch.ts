@@ -1,11 +1,11 @@
 /**
- * Abandons requests to a broker that the cluster has fenced. A hung process keeps its connections
+ * Abandons requests to a broker that the cluster has fenced or bypassed. A hung process keeps its connections
  * open, so they would otherwise wait for the request timeout. Only an overdue request causes traffic.
  */
 import type { Clock } from "../lib/async/clock.ts";
 import { ConnectionError } from "../peers/connection.ts";
 
-/** How late a response must be before other brokers are consulted. No broker is fenced sooner. */
+/** How late a response must be before other brokers are consulted. No broker is bypassed sooner. */
 export const STALL_MS = 1_500;
 
 /** The interval between further checks while the request is still pending. */
@@ -13,7 +13,7 @@ export const RECHECK_MS = 500;
 
 export interface StallWatchOptions {
   readonly clock: Clock;
-  /** Fetches the addresses of the unfenced brokers from any broker but the given one. */
+  /** Fetches the addresses of the live brokers from any broker but the given one. */
   readonly liveBrokers: (except: string) => Promise<readonly string[]>;
   readonly disconnect: (address: string) => void;
 }
@@ -27,7 +27,7 @@ export class StallWatch {
   constructor(private readonly options: StallWatchOptions) {}
 
   /**
-   * Settles like `request`, or rejects with `ConnectionError` once the broker is fenced.
+   * Settles like `request`, or rejects with `ConnectionError` once the broker is not live.
    * `waitMs` is how long the request allows the broker to delay the response.
    */
   async watch<T>(address: string, waitMs: number, request: Promise<T>): Promise<T> {
@@ -61,7 +61,9 @@ export class StallWatch {
     const live = await this.options.liveBrokers(address).catch((): readonly string[] => []);
     this.checking.delete(address);
     if (live.length === 0 || live.includes(address)) return;
-    const error = new ConnectionError(`the broker at ${address} does not respond and was fenced`);
+    const error = new ConnectionError(
+      `the broker at ${address} does not respond, and was fenced or bypassed`,
+    );
     for (const reject of this.pending.get(address) ?? []) reject(error);
     this.options.disconnect(address);
   }

@@ -17,6 +17,7 @@ import {
   type Draft,
   int32,
   int64,
+  list,
   message,
   type RawTaggedField,
   string,
@@ -98,6 +99,8 @@ const ResponseData = message("WaitResponseData", VERSIONS, {
       leaderEpoch: int32("0+"),
     }),
   ),
+  /** The unresponsive brokers that are not fenced yet, and for which no request should wait. */
+  bypassedIds: list("0+", int32, { tag: 0, tagged: "0+" }),
 });
 
 type Plain<T> = Readonly<Omit<T, "unknownTaggedFields">>;
@@ -119,6 +122,7 @@ export interface WaitReport {
 export interface WaitResponse {
   readonly slowBroker: SlowBroker | null;
   readonly newLeaders: readonly NewLeader[];
+  readonly bypassedIds: readonly number[];
 }
 
 /** A broker of the previous release does not say which partitions are safe to move. */
@@ -157,10 +161,10 @@ export function decodeWaitReport(request: AlterPartitionRequest): WaitReport | n
 }
 
 export function encodeWaitResponse(
-  { slowBroker, newLeaders }: WaitResponse,
+  { slowBroker, ...others }: WaitResponse,
 ): AlterPartitionResponse {
   const slowBrokers = slowBroker === null ? [] : [slowBroker];
-  const data = encodeBytes(ResponseData, 0, { slowBrokers, newLeaders });
+  const data = encodeBytes(ResponseData, 0, { slowBrokers, ...others });
   return { unknownTaggedFields: [{ tag: RESPONSE_TAG, data }] };
 }
 
@@ -168,6 +172,6 @@ export function encodeWaitResponse(
 export function decodeWaitResponse(response: Tagged): WaitResponse | null {
   const data = taggedData(response, RESPONSE_TAG);
   if (data === undefined) return null;
-  const { slowBrokers, newLeaders } = decodeBytes(ResponseData, 0, data);
-  return { slowBroker: slowBrokers.at(0) ?? null, newLeaders };
+  const { slowBrokers, newLeaders, bypassedIds } = decodeBytes(ResponseData, 0, data);
+  return { slowBroker: slowBrokers.at(0) ?? null, newLeaders, bypassedIds };
 }

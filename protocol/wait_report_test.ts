@@ -32,7 +32,7 @@ Deno.test("wait report: a report and its response survive the wire", () => {
   const flags = { hasBrokenLink: false, isDemoted: true, hasLostLeadership: true };
   for (const slowBroker of [null, { id: 4, why: "its disk", durationMs: 5_000, ...flags }]) {
     const newLeaders = [{ topicId: TOPIC_ID, index: 1, leaderId: 2, leaderEpoch: 8 }];
-    const response = { slowBroker, newLeaders };
+    const response = { slowBroker, newLeaders, bypassedIds: slowBroker === null ? [] : [4] };
     const bytes = encodeBytes(AlterPartitionResponse, 3, encodeWaitResponse(response));
     assertEquals(
       plain(decodeWaitResponse(decodeBytes(AlterPartitionResponse, 3, bytes))),

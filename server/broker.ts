@@ -208,6 +208,7 @@ export class Broker {
       scheduler: this.scheduler,
       raft: () => this.metadata.raft,
       slowBroker: () => this.replicas.slowBroker,
+      isBypassed: (id) => this.replicas.isBypassed(id),
     });
   }
 
@@ -271,6 +272,7 @@ export class Broker {
       // Their backlog could take long to arrive, and they learn of the new leaders only from a response.
       onLostLeadership: () =>
         this.server.closeSendingProducers("this broker is slow, and has lost its leaderships"),
+      onBypassed: (id) => this.peers.onBypassed(id),
       alterPartition: (request, timeoutMs) => channel.request(AlterPartition, request, timeoutMs),
       followerDisks: this.nodeDisks.pressure,
       traffic: this.monitoring.counts.topics,

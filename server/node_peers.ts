@@ -51,6 +51,7 @@ export interface NodePeersOptions {
   readonly scheduler: Scheduler;
   readonly raft: () => Pick<RaftNode, "addressOf" | "voters">;
   readonly slowBroker: () => SlowBroker | null;
+  readonly isBypassed: (brokerId: number) => boolean;
 }
 
 export class NodePeers implements BrokerLinks {
@@ -85,7 +86,12 @@ export class NodePeers implements BrokerLinks {
     this.activeController = this.pool("controllers", requestMs, { readTimeoutMs });
     this.brokers = this.pool("brokers", requestMs, { readTimeoutMs, connectWaitMs });
     const connect = (id: number) => this.connect("brokers", id, requestMs());
-    this.clientConnections = new BrokerConnections({ connect, image, listener });
+    this.clientConnections = new BrokerConnections({
+      connect,
+      image,
+      listener,
+      isBypassed: options.isBypassed,
+    });
   }
 
   private pool(
@@ -204,9 +210,18 @@ export class NodePeers implements BrokerLinks {
 
   /** Handles changed broker registrations. Requests to a fenced broker fail instead of waiting. */
   onImage({ brokers }: MetadataImage): void {
+    this.disconnect((id) => brokers.get(id)?.fenced !== false);
+  }
+
+  /** Fails the requests to an unresponsive broker, so that they are retried on its successors. */
+  onBypassed(brokerId: number): void {
+    this.disconnect((id) => id === brokerId);
+  }
+
+  private disconnect(hasFailed: (brokerId: number) => boolean): void {
     this.idle.clear(); // A dead broker does not always close its connections.
-    this.clientConnections.closeFenced();
-    this.brokers.disconnect((id) => brokers.get(id)?.fenced !== false);
+    this.clientConnections.closeFailed();
+    this.brokers.disconnect(hasFailed);
   }
 
   close(): void {

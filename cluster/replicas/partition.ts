@@ -216,7 +216,8 @@ export class Partition extends Watchable {
     if (state === null || state.isr === isr || host.isStopped) return;
     for (const id of isr) if (!state.isr.includes(id)) host.isrLog?.add(name, id, null);
     for (const id of state.isr.filter((each) => !isr.includes(each))) {
-      let why = this.leadership?.shrinkReason(id) ?? "it restarted, or its disk or log failed";
+      let why = this.leadership?.shrinkReason(id) ??
+        "it hung or restarted, or its disk or log failed";
       if (!host.isEligibleForIsr(id, -1)) why = "it is fenced or shutting down";
       host.isrLog?.add(name, id, replicas.includes(id) ? why : "its replica was reassigned");
     }

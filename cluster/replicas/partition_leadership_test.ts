@@ -423,7 +423,7 @@ Deno.test("Partition: a running leader logs each ISR change with its reason", ()
     test.clock.advance(LAG_MS_MAX + 1);
     partition.maybeShrinkIsr();
   };
-  const failed = "2: it restarted, or its disk or log failed";
+  const failed = "2: it hung or restarted, or its disk or log failed";
   const cases: { prepare?: Change; fields?: Partial<PartitionImage>; logged: string[] }[] = [
     { logged: [failed] },
     {

@@ -398,6 +398,11 @@ export class ReplicaManager {
     return this.replication.waits.slowBroker;
   }
 
+  /** Whether the controller bypasses another broker. Only a broker that waits for it learns of that. */
+  isBypassed(brokerId: number): boolean {
+    return this.replication.waits.bypassedIds.includes(brokerId);
+  }
+
   /** Whether the controller has reported an election that is missing from this broker's metadata. */
   get hasMissedElection(): boolean {
     return this.replication.waits.hasMissedElection;

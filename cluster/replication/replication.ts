@@ -64,6 +64,8 @@ export interface ReplicationOptions extends ComponentOptions {
   readonly links?: BrokerLinks;
   /** Called when this broker learns that it has lost leaderships because it is slow. */
   readonly onLostLeadership?: () => void;
+  /** Called when this broker learns that the controller bypasses another, which is unresponsive. */
+  readonly onBypassed?: (brokerId: number) => void;
 }
 
 export class Replication implements PartitionHost {

@@ -25,7 +25,7 @@ import { DEMOTION_KEY } from "./rules.ts";
 import { WaitReporter } from "./wait_reporter.ts";
 import { TICK_MS } from "./wait_timer.ts";
 
-const NO_DECISION: WaitResponse = { slowBroker: null, newLeaders: [] };
+const NO_DECISION: WaitResponse = { slowBroker: null, newLeaders: [], bypassedIds: [] };
 
 function demoting(id: number): WaitResponse {
   const flags = { hasBrokenLink: false, isDemoted: true, hasLostLeadership: false };

@@ -1,6 +1,6 @@
 /**
- * Opens the connections of in-process clients to other brokers, and fails them as soon as this node's
- * metadata shows that the broker is fenced. A hung broker would never close them.
+ * Opens the connections of in-process clients to other brokers, and fails them as soon as this node
+ * learns that the broker is fenced or bypassed. A hung broker would never close them.
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { Address } from "../../client/cluster.ts";
@@ -11,6 +11,7 @@ import type { PeerConnection } from "../../peers/peer_connections.ts";
 export interface BrokerConnectionsOptions {
   readonly connect: (brokerId: number) => Promise<PeerConnection>;
   readonly image: () => MetadataImage;
+  readonly isBypassed: (brokerId: number) => boolean;
   /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
 }
@@ -27,10 +28,10 @@ export class BrokerConnections {
 
   constructor(private readonly options: BrokerConnectionsOptions) {}
 
-  /** Rejects with `ConnectionError` if connecting fails, or if the broker is or becomes fenced. */
+  /** Rejects with `ConnectionError` if connecting fails, or if the broker is or becomes fenced or bypassed. */
   open(address: Address): Promise<PeerConnection> {
-    const brokerId = this.unfencedBrokerAt(address);
-    if (brokerId === undefined) return Promise.reject(fencedError(address));
+    const brokerId = this.liveBrokerAt(address);
+    if (brokerId === undefined) return Promise.reject(failedError(address));
     for (const link of this.links) if (link.connection?.isClosed) this.links.delete(link);
     const { promise, resolve, reject } = Promise.withResolvers<PeerConnection>();
     const link: Link = { address, abort: reject, connection: null };
@@ -45,25 +46,25 @@ export class BrokerConnections {
     return promise;
   }
 
-  /** Must be called whenever the broker registrations change. */
-  closeFenced(): void {
+  /** Must be called whenever the broker registrations change, or a broker is bypassed. */
+  closeFailed(): void {
     for (const link of this.links) {
-      if (this.unfencedBrokerAt(link.address) !== undefined) continue;
+      if (this.liveBrokerAt(link.address) !== undefined) continue;
       this.links.delete(link);
-      link.abort(fencedError(link.address));
+      link.abort(failedError(link.address));
       link.connection?.close();
     }
   }
 
-  private unfencedBrokerAt({ host, port }: Address): number | undefined {
-    const { image, listener } = this.options;
-    return image().brokers.values().find(({ fenced, endpoints }) =>
-      !fenced &&
+  private liveBrokerAt({ host, port }: Address): number | undefined {
+    const { image, listener, isBypassed } = this.options;
+    return image().brokers.values().find(({ id, fenced, endpoints }) =>
+      !fenced && !isBypassed(id) &&
       endpoints.some((each) => each.name === listener && each.host === host && each.port === port)
     )?.id;
   }
 }
 
-function fencedError({ host, port }: Address): ConnectionError {
-  return new ConnectionError(`the broker at ${hostPort(host, port)} is fenced`);
+function failedError({ host, port }: Address): ConnectionError {
+  return new ConnectionError(`the broker at ${hostPort(host, port)} is fenced or unresponsive`);
 }

@@ -96,7 +96,10 @@ export class SlowBrokerManager implements RaftListener {
     if (sender === this.detector.slowBrokerId) await this.acting;
     const find = ({ image }: { image: MetadataImage }) => newLeadersOf(delayedPartitions, image);
     const newLeaders = controller.inspect(find).length > 0 ? await controller.read(find) : [];
-    return { slowBroker: this.slowBroker, newLeaders };
+    const bypassedIds = this.bypasses().map(({ brokerId }) => brokerId).filter((id) =>
+      this.mayActOn(id)
+    );
+    return { slowBroker: this.slowBroker, newLeaders, bypassedIds };
   }
 
   private check(): void {
@@ -111,12 +114,15 @@ export class SlowBrokerManager implements RaftListener {
     return Bypass.plan(unresponsiveBrokers(), this.detector.links, nodeId);
   }
 
+  private mayActOn(id: number): boolean {
+    const { slowBrokerId, cooldown } = this.detector;
+    return id === slowBrokerId || cooldown.allows(id, this.options.clock.monotonic());
+  }
+
   private plan(): EarlyAction[] {
-    const { detector, options: { config, clock } } = this;
-    const handovers = config.boolean(DEMOTION_KEY) ? Handover.plan(detector, this.image) : [];
-    return [...this.bypasses(), ...handovers].filter(({ brokerId }) =>
-      brokerId === detector.slowBrokerId || detector.cooldown.allows(brokerId, clock.monotonic())
-    );
+    const isEnabled = this.options.config.boolean(DEMOTION_KEY);
+    const handovers = isEnabled ? Handover.plan(this.detector, this.image) : [];
+    return [...this.bypasses(), ...handovers].filter(({ brokerId }) => this.mayActOn(brokerId));
   }
 
   /** Acts on the current evidence. Must be called when a broker has become unresponsive. */
