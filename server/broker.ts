@@ -456,9 +456,10 @@ export class Broker {
     }
     lifecycle.requireRegistered(loader.image);
     this.replicas.start(loader.image);
-    loader.onImage((image, changes) => {
+    loader.onImage((image, changes, before) => {
       // An exception in an image listener makes the node exit.
       lifecycle.requireRegistered(image);
+      if (changes.brokers) this.services.fencedBrokers.onImage(image, before);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
       this.tiering?.onImage(changes);

@@ -17,6 +17,7 @@ import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
 import { deadLettersModule, LazyShareLeader } from "../broker/share/leader/lazy_share_leader.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
+import { FencedBrokers } from "../broker/lifecycle/fenced_brokers.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeConnect } from "./connect/node_connect.ts";
 import type { MirrorHost } from "./mirror_host.ts";
@@ -107,6 +108,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     get image() {
       return loader.image;
     },
+    fencedBrokers: new FencedBrokers(clock, () => config.number("broker.session.timeout.ms")),
     replicas,
     diskPressure: parts.diskPressure,
     logs,

@@ -20,7 +20,7 @@ import { AclOperation, ResourceType } from "../security/acl.ts";
 import type { ClientPermissions } from "../security/authorizer.ts";
 import { ANONYMOUS } from "../security/principal.ts";
 import { Revocations } from "../security/revocations.ts";
-import { Client } from "../broker/network/client.ts";
+import { Client, TAKHIN_SOFTWARE } from "../broker/network/client.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
 import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
@@ -271,6 +271,7 @@ export class NodeServiceHost implements ServiceHost {
     client.isNode = !("caller" in identity);
     client.isConnector = "caller" in identity && Boolean(identity.connector);
     client.clientId = clientId;
+    client.software = TAKHIN_SOFTWARE;
     return client;
   }
 

@@ -29,6 +29,7 @@ import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { LogPosition, OffsetsByTopic, PartitionsByTopic } from "../fetch/remote_offsets.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
+import type { FencedBrokers } from "../lifecycle/fenced_brokers.ts";
 import type { ShareLeader } from "../share/leader/share_leader.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
@@ -63,6 +64,7 @@ export interface Services {
   readonly logAreas: LogAreas<LogArea>;
   /** The committed metadata that this node has applied. */
   readonly image: MetadataImage;
+  readonly fencedBrokers: FencedBrokers;
   readonly replicas: ReplicaManager;
   /** If absent, produce requests are accepted regardless of disk space. */
   readonly diskPressure?: DiskPressure;

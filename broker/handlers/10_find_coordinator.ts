@@ -16,6 +16,7 @@ import {
 } from "../../protocol/messages/10_find_coordinator.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
+import { disconnectIfIsolated } from "./shared/isolated_broker.ts";
 import { nodeEndpoint } from "./shared/leader_hints.ts";
 
 const CoordinatorType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
@@ -46,10 +47,13 @@ function noCoordinator(errorCode: number): Coordinator {
 function leaderOf(
   topic: string,
   index: number | undefined,
-  { services: { image, replicas }, client }: RequestContext,
+  context: RequestContext,
 ): Coordinator {
+  const { services: { image, replicas }, client } = context;
+  if (index === undefined) return noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   // An isolated broker must not return itself, because it would reject the client's next request.
-  if (index === undefined || replicas.isIsolatedLeader(topic, index)) {
+  if (replicas.isIsolatedLeader(topic, index)) {
+    disconnectIfIsolated(context);
     return noCoordinator(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   }
   const leader = partitionOf(image, topic, index)?.leader ?? -1;

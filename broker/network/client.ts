@@ -34,6 +34,9 @@ export interface ClientSoftware {
   readonly version: string;
 }
 
+/** Takhin's clients report this name, or one that starts with it. */
+export const TAKHIN_SOFTWARE: ClientSoftware = { name: "takhin", version: "1" };
+
 export class Client {
   /**
    * An object rather than a closure, because V8 would retain each closure stored here, and
@@ -123,6 +126,11 @@ export class Client {
 
   get isInProcess(): boolean {
     return this.port === 0;
+  }
+
+  /** Whether the client is one of Takhin's libraries, commands or services, of any release. */
+  get isTakhin(): boolean {
+    return this.software?.name.startsWith(TAKHIN_SOFTWARE.name) ?? false;
   }
 
   get activity(): ClientActivity {

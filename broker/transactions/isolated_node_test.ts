@@ -226,6 +226,8 @@ scenario("a coordinator that was isolated serves again once it leads again", asy
   using client = await cluster.connect(TRANSACTION_NODE);
   assertEquals(errorName(await commit(client, producer)), "NOT_COORDINATOR");
   for (const id of [2, 3]) cluster.node(id).resume();
+  const replica = cluster.replicaOn(TRANSACTION_NODE, "__transaction_state")!;
+  await cluster.until("it accepts lookups", () => !replica.isIsolated);
   await cluster.until("it commits", async () => {
     const { nodeId } = await findCoordinator(client, TRANSACTION_KEY);
     if (nodeId < 0) return false;

@@ -201,8 +201,13 @@ export function* processHeartbeat(
   const state = nextState(broker, request, { isCaughtUp, isHandoffComplete }, context);
   const records: MetadataRecord[] = [];
   if (state.becomes === "unfenced") records.push(...yield* unfence(broker, context));
-  else if (state.becomes === "fenced") records.push(...yield* fence(broker, context));
-  else if (state.becomes === "shuttingDown") {
+  else if (state.becomes === "fenced") {
+    // Unlike in Kafka, a broker without leaderships is marked too, so that Metadata does not list it as a failed one.
+    if (!request.wantFence && !broker.inControlledShutdown) {
+      records.push(registrationChange(broker, 1, { inControlledShutdown: 1 }));
+    }
+    records.push(...yield* fence(broker, context));
+  } else if (state.becomes === "shuttingDown") {
     records.push(...yield* startControlledShutdown(broker, context));
   }
   records.push(...yield* offlineDirectoryRecords(broker, request.offlineLogDirs, context));

@@ -388,6 +388,11 @@ export class ReplicaManager {
     return this.replication.isOutOfSession && this.find(topic, index)?.isIsolated === true;
   }
 
+  /** Whether this broker has lost contact with the controller and with the followers of all its partitions. */
+  get isBrokerIsolated(): boolean {
+    return this.replication.isIsolated;
+  }
+
   /** False if no partition is isolated. */
   get mayBeIsolated(): boolean {
     return this.replication.isOutOfSession;

@@ -119,8 +119,7 @@ export class Replication implements PartitionHost {
       leaders: this.fetchers,
       partitions,
       partitionCount: () => partitionsByLog.size,
-      isFetching: (id) =>
-        this.contacts.hasFetchedSince(id, this.nowMs() - this.failureTimeoutMs(id)),
+      isFetching: (id) => this.isFetching(id),
       lastProgressMs: (id) => this.contacts.lastProgressMs(id),
       onDemotionChanged: () => this.reevaluateFollowers(),
       removeEverywhere: () => this.removeDemotedFollower(),
@@ -224,6 +223,16 @@ export class Replication implements PartitionHost {
       this.cachedOutOfSession = !this.options.isInSession();
     }
     return this.cachedOutOfSession;
+  }
+
+  /** Whether the loss of the session is confirmed, and no broker fetches from this one. */
+  get isIsolated(): boolean {
+    return this.isSessionLossConfirmed &&
+      !this.image().brokers.keys().some((id) => this.isFetching(id));
+  }
+
+  private isFetching(brokerId: number): boolean {
+    return this.contacts.hasFetchedSince(brokerId, this.nowMs() - this.failureTimeoutMs(brokerId));
   }
 
   private checkSession(): void {

@@ -3,7 +3,7 @@
  * request (KIP-951).
  */
 import {
-  type Endpoint,
+  type BrokerImage,
   type MetadataImage,
   partitionOf,
 } from "../../../cluster/image/metadata_image.ts";
@@ -17,6 +17,13 @@ export interface NodeEndpoint {
   readonly rack: string | null;
 }
 
+/** Returns a broker's endpoint on a listener, or undefined. */
+export function brokerEndpoint(broker: BrokerImage, listener: string): NodeEndpoint | undefined {
+  const endpoint = broker.endpoints.find(({ name }) => name === listener);
+  if (endpoint === undefined) return undefined;
+  return { nodeId: broker.id, host: endpoint.host, port: endpoint.port, rack: broker.rack };
+}
+
 /** Returns the endpoint of an unfenced broker on a listener, or undefined. */
 export function nodeEndpoint(
   image: MetadataImage,
@@ -24,10 +31,7 @@ export function nodeEndpoint(
   listener: string,
 ): NodeEndpoint | undefined {
   const broker = image.brokers.get(brokerId);
-  if (broker === undefined || broker.fenced) return undefined;
-  const endpoint = broker.endpoints.find(({ name }: Endpoint) => name === listener);
-  if (endpoint === undefined) return undefined;
-  return { nodeId: brokerId, host: endpoint.host, port: endpoint.port, rack: broker.rack };
+  return broker === undefined || broker.fenced ? undefined : brokerEndpoint(broker, listener);
 }
 
 export interface LeaderSources {

@@ -135,10 +135,7 @@ Deno.test("a command's first attempt succeeds if its first bootstrap server is i
     await cluster.produce("t", ["a"]);
     cluster.isolateFromPeers(STALE);
     await untilFenced(cluster);
-    await cluster.until(
-      "no leader",
-      async () => (await cluster.partition(STALE, "t"))!.leaderId < 0,
-    );
+    await cluster.until("no leader", () => cluster.replicaOn(STALE, "t")!.isIsolated);
     const monitor = new BrokerMonitor({ open: () => cluster.client(), clock: cluster.sim.clock });
     const { offsets } = await once((client) =>
       availableOffsets({ cluster: client, monitor }, "t", [0], LATEST)
