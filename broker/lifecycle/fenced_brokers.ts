@@ -1,5 +1,5 @@
 /**
- * Tracks the fenced brokers that Metadata still lists. Takhin fences a failed broker long before its
+ * Tracks the fenced brokers that Metadata still lists. Takhin fences a dead process long before its
  * session expires, but a librdkafka producer hangs if its group coordinator leaves the metadata before the
  * producer has found the next one (librdkafka issue 5511). So the broker stays listed as long as in Kafka.
  */
