@@ -24,6 +24,7 @@ import { Quorum } from "./consensus/quorum.ts";
 import type { Endpoint, MemberAddresses } from "./transport/member_addresses.ts";
 import type { PeerReply } from "./transport/peer_messages.ts";
 import { PendingRequests, type QuorumPeers, sendToPeer } from "./transport/peers.ts";
+import type { RestoreCheck } from "./transport/restore_check.ts";
 import { MetadataQuorumLog } from "./log/quorum_log.ts";
 import { DamagedLogError } from "./log/raft_log.ts";
 import type { ReplicatedLog } from "./log/replicated_log.ts";
@@ -53,6 +54,7 @@ export interface DriverOptions {
   readonly staticVoterIds: readonly number[];
   /** This node's advertised controller endpoints. */
   readonly localEndpoints: readonly Endpoint[];
+  readonly restoreCheck: RestoreCheck;
   /** The election state from the previous run, or null for a new log. */
   readonly stored: ElectionState | null;
   /** Saves the election state after any earlier one, and resolves once it is fsynced. */
@@ -266,10 +268,10 @@ export class QuorumDriver {
   }
 
   private async send(to: number, request: PeerRequest): Promise<void> {
-    const { peers, addresses, localEndpoints, logger } = this.options;
+    const { peers, addresses, localEndpoints, restoreCheck, logger } = this.options;
     let reply: PeerReply | null = null;
     try {
-      reply = await sendToPeer(peers!, to, request, localEndpoints);
+      reply = await sendToPeer(peers!, to, request, localEndpoints, restoreCheck);
     } catch (error) {
       logger.debug("request to voter failed", { voter: to, error: String(error) });
       if (error instanceof PeerUnreachableError) this.step({ kind: "disconnected", from: to });

@@ -25,6 +25,7 @@ import { QuorumMembership } from "./membership/membership.ts";
 import type { MetadataLogConfig } from "./log/metadata_log_config.ts";
 import type { PeerReply } from "./transport/peer_messages.ts";
 import type { QuorumPeers } from "./transport/peers.ts";
+import { NEVER_RESTORED, RestoreCheck } from "./transport/restore_check.ts";
 import { QuorumDriver } from "./quorum_driver.ts";
 import { VoterHistory } from "./log/voter_history.ts";
 import { LogInspection, recoverCommand } from "./log/log_start.ts";
@@ -54,6 +55,8 @@ export interface RaftNodeOptions extends ReplicaLocation {
   readonly hasOtherControllers?: boolean;
   /** Without it, files are verified only at startup. */
   readonly repairSource?: RepairSource;
+  /** Returns the restore time in the log's first batch or in a snapshot, or null if there is none. */
+  readonly findRestoreTime?: (values: readonly Uint8Array[]) => number | null;
   /** Called once if the member fails after `start` has resolved. */
   readonly onFatal?: (error: unknown) => void;
 }
@@ -99,6 +102,7 @@ export class RaftNode {
   private failure: { readonly error: unknown } | null = null;
   private cleaning: Timer | null = null;
   private readonly scrubber: MetadataScrubber | null;
+  readonly restoreCheck: RestoreCheck;
 
   /** Opens the log. Throws `MalformedFileError` if it has lost records and there is no other voter. */
   constructor(private readonly options: RaftNodeOptions) {
@@ -108,7 +112,14 @@ export class RaftNode {
     if (peers === undefined || (found.recorded?.isOnlyVoter ?? !hasOthers)) found.requireComplete();
     else found.distrustLostVote();
     this.raftLog = openRaftLog({ ...options, onDamage: () => this.scrubber?.runSoon() }, found);
-    this.log = new ReplicatedLog(this.raftLog, this.history, this.delivery);
+    this.restoreCheck = new RestoreCheck({
+      ...options,
+      hasHadLeader: () => this.driver!.quorum.hasHadLeader,
+      onOutdated: (error) => this.driver!.fail(error),
+    });
+    this.log = new ReplicatedLog(this.raftLog, this.history, this.delivery, (values) => {
+      this.restoreCheck.setRestoreTime(options.findRestoreTime?.(values) ?? NEVER_RESTORED);
+    });
     this.elections = new ElectionStore(options, this.history, this.raftLog);
     this.scrubber = source === undefined ? null : new MetadataScrubber({
       ...options,
@@ -270,6 +281,7 @@ export class RaftNode {
       addresses,
       staticVoterIds,
       localEndpoints,
+      restoreCheck: this.restoreCheck,
       files,
       directory,
       clock,

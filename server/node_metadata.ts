@@ -5,6 +5,7 @@
 import { ignoresCase } from "../lib/fs/letter_case.ts";
 import { heapLimitBytes } from "../lib/os/heap_limit.ts";
 import { Controller } from "../cluster/controller/controller.ts";
+import { findLogRestoreTime } from "../cluster/image/log_restore_time.ts";
 import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import { partitionMemoryMax } from "../cluster/metadata/metadata_limits.ts";
 import { spansRecovery } from "../cluster/metadata/recovery_gaps.ts";
@@ -102,6 +103,7 @@ export class NodeMetadata {
       peers: quorumPeers(config, directories, controllers),
       hasOtherControllers: membershipOf(config, nodeId).hasOtherControllers,
       repairSource: metadataRepairSource(this.loader, directories, files, scheduler),
+      findRestoreTime: findLogRestoreTime,
       onFatal,
     });
     const { raft } = this;

@@ -7,7 +7,9 @@ import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { DEFAULT_METADATA_LOG_CONFIG } from "../../raft/log/metadata_log_config.ts";
 import { ReplicaCheckpoint } from "../../raft/log/replica_checkpoint.ts";
 import { StoppedMember } from "../../raft/membership/stopped_member.ts";
+import { writeElectionState } from "../../raft/quorum_state.ts";
 import { RaftNode } from "../../raft/raft_node.ts";
+import { epochOfRestore } from "../../raft/transport/restore_check.ts";
 import {
   createStandaloneLogEnvironment,
   type StandaloneLogOptions,
@@ -16,6 +18,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { Controller } from "../controller/controller.ts";
 import { SUPPORTED_FEATURES } from "../features.ts";
 import { recordFeature } from "../image/image_records.ts";
+import { isLogRestoreTime, logRestoreTimeRecord } from "../image/log_restore_time.ts";
 import { identityFeatures } from "../mixed/migration.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
@@ -62,6 +65,19 @@ function openRaft(options: MetadataLogOptions, failures: unknown[]): RaftNode {
   });
 }
 
+/** The first election then starts the log in the next epoch. */
+async function recordEpoch(options: MetadataLogOptions, leaderEpoch: number): Promise<void> {
+  const directory = logDirectoryOf(options);
+  options.files.createDirectory(directory);
+  await writeElectionState(options.files, directory, {
+    leaderId: -1,
+    leaderEpoch,
+    votedId: -1,
+    dataVersion: 0,
+    voterIds: [voterIdOf(options)],
+  });
+}
+
 /** The voter precedes all metadata, so a node that has copied a part of the log cannot be elected. */
 async function recordVoter(options: MetadataLogOptions, failures: unknown[]): Promise<void> {
   const raft = openRaft(options, failures);
@@ -93,8 +109,10 @@ export function recordEmptyMetadataLog(
 
 /** Returns the node's broker epoch. */
 export async function writeMetadataLog(options: MetadataLogOptions): Promise<number> {
-  const { random, nodeId, clusterId, bootstrap } = options;
+  const { clock, random, nodeId, clusterId, bootstrap } = options;
   const failures: unknown[] = [];
+  const restoreTimeMs = Math.trunc(clock.now());
+  await recordEpoch(options, epochOfRestore(restoreTimeMs));
   if (options.recordsVoter) await recordVoter(options, failures);
   const raft = openRaft(options, failures);
   const controller = new Controller({
@@ -104,7 +122,7 @@ export async function writeMetadataLog(options: MetadataLogOptions): Promise<num
     clusterId,
     random,
     logger: silentLog,
-    bootstrap,
+    bootstrap: [...bootstrap, logRestoreTimeRecord(restoreTimeMs)],
   });
   raft.addListener(controller);
   await raft.start();
@@ -120,7 +138,9 @@ export async function writeMetadataLog(options: MetadataLogOptions): Promise<num
     logDirs: [...options.logDirectoryIds],
     previousBrokerEpoch: -1,
   }, false);
-  const records = controller.inspect(({ image }) => options.records(image, brokerEpoch));
+  // The source's metadata has the time of its own restore, if there was one.
+  const records = controller.inspect(({ image }) => options.records(image, brokerEpoch))
+    .filter((record) => !isLogRestoreTime(record));
   for (let at = 0; at < records.length; at += RECORDS_PER_BATCH_MAX) {
     const batch = records.slice(at, at + RECORDS_PER_BATCH_MAX);
     await controller.submit(() => ({ records: batch, response: undefined }));

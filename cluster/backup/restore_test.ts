@@ -21,6 +21,10 @@ import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { CompactedLog } from "../../storage/testing/cleaning.ts";
 import { LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../../storage/testing/snapshots.ts";
 import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
+import { LogInspection } from "../../raft/log/log_start.ts";
+import { committedBatch } from "../../raft/raft_listener.ts";
+import { epochOfRestore } from "../../raft/transport/restore_check.ts";
+import { findLogRestoreTime } from "../image/log_restore_time.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { registerBroker } from "../controller/brokers.ts";
 import { FEATURES, idOf } from "../testing/test_controller.ts";
@@ -56,7 +60,7 @@ async function snapshot(prepare = (_: LogSource) => {}) {
       clusterId: "the-cluster",
       onStep() {},
     });
-  return { files, topics, restore };
+  return { files, clock, topics, restore };
 }
 
 const imageOf = (files: MemoryFiles) => readStoredImage(files, `${DATA}/__cluster_metadata-0`);
@@ -76,6 +80,17 @@ Deno.test("restore: the metadata log contains the original topic, with the new n
     [...configsOf(image, ConfigResourceType.TOPIC, "topic")].sort(),
     [["cleanup.policy", "compact"], ["retention.ms", "77"]],
   );
+});
+
+Deno.test("restore: the first metadata has the time of the restore, and an epoch above any source's", async () => {
+  const { files, clock, restore } = await snapshot();
+  await restore();
+  const directory = `${DATA}/__cluster_metadata-0`;
+  const { directoryId } = readMetaProperties(files, DATA)!;
+  const first = new LogInspection({ files, directory, directoryId: directoryId! }).batches()
+    .filter(({ isControl }) => !isControl).map(committedBatch).next().value!;
+  assertEquals(findLogRestoreTime(first.values), clock.now());
+  assertEquals(first.epoch, epochOfRestore(clock.now()) + 1);
 });
 
 Deno.test("restore: producer IDs in the restored logs are not reused", async () => {

@@ -53,6 +53,8 @@ export class Quorum {
   readonly fetching: MetadataFetcher;
   private readonly elections: ElectionTimer;
   private effects: QuorumEffect[] = [];
+  /** Whether this replica has been the leader or has fetched from one since it started. */
+  hasHadLeader = false;
 
   constructor(private readonly options: QuorumOptions) {
     const { stored, log, nowMs, self } = options;
@@ -157,6 +159,7 @@ export class Quorum {
         break;
     }
     this.pollTimers(nowMs);
+    this.hasHadLeader ||= hasLiveLeader(this.role);
     return this.effects;
   }
 

@@ -29,10 +29,12 @@ export class ReplicatedLog {
   /** Whether the log has ever contained records other than control records. */
   hasRecords = false;
 
+  /** @param onFirstRecords Called with the first batch or snapshot that sets `hasRecords`. */
   constructor(
     readonly raftLog: RaftLog,
     readonly history: VoterHistory,
     readonly delivery: ListenerDelivery,
+    private readonly onFirstRecords: (values: readonly Uint8Array[]) => void = () => {},
   ) {}
 
   get endOffset(): number {
@@ -42,14 +44,20 @@ export class ReplicatedLog {
   /** Rebuilds the derived state from the restored snapshot and the log after it. */
   replay(restored: RestoredSnapshot | null): void {
     if (restored !== null) this.history.restart(restored.id.endOffset - 1, restored.quorum);
-    this.hasRecords = restored !== null && restored.id.endOffset > 0;
+    if (restored !== null && restored.id.endOffset > 0) this.trackRecords(restored.values);
     for (const batch of this.raftLog.undeliveredBatches) this.trackBatch(batch);
+  }
+
+  private trackRecords(values: readonly Uint8Array[]): void {
+    if (!this.hasRecords) this.onFirstRecords(values);
+    this.hasRecords = true;
   }
 
   private trackBatch(batch: BatchView): void {
     if (!batch.isControl) {
-      this.hasRecords = true;
-      return this.delivery.onAppended(committedBatch(batch));
+      const appended = committedBatch(batch);
+      this.trackRecords(appended.values);
+      return this.delivery.onAppended(appended);
     }
     for (const { offset, key, value } of readRecords(batch)) {
       this.history.applyControlRecord(offset, key![3], value!);
@@ -66,7 +74,7 @@ export class ReplicatedLog {
     this.raftLog.append(batch);
     const lastOffset = baseOffset + values.length - 1;
     const sizeBytes = batch.length;
-    this.hasRecords = true;
+    this.trackRecords(values);
     this.delivery.onAppended({ baseOffset, lastOffset, epoch, values, sizeBytes, timestampMs });
     return lastOffset;
   }
@@ -135,7 +143,7 @@ export class ReplicatedLog {
   /** Replaces the log with a snapshot from the leader. */
   async restartFrom({ snapshot, install }: CopiedSnapshot): Promise<void> {
     await this.raftLog.restartFrom(snapshot.id, install);
-    this.hasRecords = true;
+    this.trackRecords(snapshot.values);
     this.history.restart(snapshot.id.endOffset - 1, snapshot.quorum);
     this.delivery.onTruncated(0);
     this.delivery.deliverSnapshot(snapshot);

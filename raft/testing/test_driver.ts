@@ -13,6 +13,7 @@ import { ReplicatedLog } from "../log/replicated_log.ts";
 import { VoterHistory } from "../log/voter_history.ts";
 import { type DriverOptions, QuorumDriver } from "../quorum_driver.ts";
 import { openRaftLog } from "../repair/open_log.ts";
+import { RestoreCheck } from "../transport/restore_check.ts";
 import { MemberAddresses } from "../transport/member_addresses.ts";
 import { PEER_CODECS } from "../transport/peer_messages.ts";
 import type { PeerTransport } from "../transport/peers.ts";
@@ -67,6 +68,11 @@ export class TestDriver {
       addresses: this.addresses,
       staticVoterIds: [1, 2, 3],
       localEndpoints: [],
+      restoreCheck: new RestoreCheck({
+        ...options,
+        hasHadLeader: () => true,
+        onOutdated: onFailure,
+      }),
       stored: { epoch: 2, leaderId: 2, voted: null },
       persist: async ({ epoch }) => {
         await this.files.diskDelay;

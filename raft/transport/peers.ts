@@ -5,6 +5,7 @@ import type { ReplyToken } from "../consensus/effects.ts";
 import type { PeerRequest, VoteRequest } from "../consensus/messages.ts";
 import type { Address, Endpoint, StaticVoter } from "./member_addresses.ts";
 import { PEER_CODECS, type PeerCodec, type PeerReply } from "./peer_messages.ts";
+import type { RestoreCheck } from "./restore_check.ts";
 
 export interface PeerTransport {
   /**
@@ -57,16 +58,18 @@ export function sendToPeer(
   to: number,
   request: PeerRequest,
   localEndpoints: readonly Endpoint[],
+  restoreCheck: Pick<RestoreCheck, "fields" | "onResponse">,
 ): Promise<PeerReply | null> {
   const settings = { clusterId, fetchBytesMax, localEndpoints };
   const sendRequest = async <K extends PeerRequest, Q extends Fields, S extends Fields>(
     { api, writeRequest, readResponse }: PeerCodec<K, Q, S>,
     request: K,
-  ) =>
-    readResponse(
-      await transport.request(to, api, writeRequest(request, settings)),
-      request,
-    );
+  ) => {
+    const body = { ...writeRequest(request, settings), unknownTaggedFields: restoreCheck.fields };
+    const response = await transport.request(to, api, body);
+    restoreCheck.onResponse(to, response.unknownTaggedFields);
+    return readResponse(response, request);
+  };
   switch (request.kind) {
     case "vote":
       return sendRequest(PEER_CODECS.vote, request).catch((error) => assumePreVote(request, error));
@@ -91,6 +94,7 @@ function assumePreVote({ preVote, epoch }: VoteRequest, error: unknown): PeerRep
 
 /** Handles requests from peers. `RaftNode` implements it. */
 export interface PeerRequestHandler {
+  readonly restoreCheck: RestoreCheck;
   /** `endpoints` are the sender's, if the request includes them. */
   handleRequest(request: PeerRequest, endpoints?: readonly Endpoint[]): Promise<PeerReply>;
 }
@@ -101,7 +105,12 @@ export async function handlePeerRequest<K extends PeerRequest, Q extends Fields,
   node: PeerRequestHandler,
   body: Decoded<Message<Q>>,
 ): Promise<Draft<Message<S>>> {
-  return writeResponse(await node.handleRequest(readRequest(body), readEndpoints?.(body)));
+  const request = readRequest(body);
+  if (!node.restoreCheck.admits(request, body.unknownTaggedFields)) {
+    const errorCode = ErrorCode.INCONSISTENT_CLUSTER_ID;
+    return { errorCode, unknownTaggedFields: node.restoreCheck.fields } as Draft<Message<S>>;
+  }
+  return writeResponse(await node.handleRequest(request, readEndpoints?.(body)));
 }
 
 /** Incoming requests that the core has not yet responded to. */

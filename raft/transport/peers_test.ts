@@ -8,7 +8,8 @@ function sendVote(preVote: boolean, error: Error): Promise<PeerReply | null> {
   const peers = { clusterId: "a cluster", transport: { request: () => Promise.reject(error) } };
   const [candidate, voter] = [1, 2].map((id) => ({ id, directoryId: "" }));
   const request = { epoch: 7, candidate, voter, lastEpoch: 6, endOffset: 10, preVote };
-  return sendToPeer(peers as unknown as QuorumPeers, 2, { kind: "vote", ...request }, []);
+  const check = { fields: undefined, onResponse() {} };
+  return sendToPeer(peers as unknown as QuorumPeers, 2, { kind: "vote", ...request }, [], check);
 }
 
 Deno.test("sendToPeer: a voter that does not support pre-votes counts as granting one", async () => {
