@@ -4,6 +4,7 @@
  * change or an eviction.
  */
 import { parsePlainJson } from "../lib/text/plain_json.ts";
+import { FetchSensor } from "./fetch_sensor.ts";
 import { type EntityQuota, QuotaLimits, type QuotaTags } from "./quota_limits.ts";
 import { RateSensor, type Sensor } from "./rate_sensor.ts";
 import { TokenBucket } from "./token_bucket.ts";
@@ -29,7 +30,7 @@ export interface ClientSensors {
   readonly user: string;
   readonly clientId: string | null;
   readonly produce: RateSensor | null;
-  readonly fetch: RateSensor | null;
+  readonly fetch: FetchSensor | null;
   readonly request: RateSensor | null;
   readonly controllerMutation: TokenBucket | null;
 }
@@ -46,7 +47,7 @@ export class QuotaManagers {
   areEnabled = false;
   private version = 0;
   readonly produce: ClientQuotas<RateSensor>;
-  readonly fetch: ClientQuotas<RateSensor>;
+  readonly fetch: ClientQuotas<FetchSensor>;
   readonly request: ClientQuotas<RateSensor>;
   readonly controllerMutation: ClientQuotas<TokenBucket>;
 
@@ -62,7 +63,11 @@ export class QuotaManagers {
         sensorsMax,
       );
     this.produce = rates();
-    this.fetch = rates();
+    this.fetch = new ClientQuotas(
+      (limit, nowMs) => new FetchSensor(limit, windows, nowMs),
+      invalidate,
+      sensorsMax,
+    );
     // The throttle time for request quotas is capped at one window.
     this.request = rates(windows.windowMs);
     this.controllerMutation = new ClientQuotas(

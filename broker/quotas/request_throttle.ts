@@ -25,6 +25,8 @@ export class RequestThrottle {
   private requestTimeMs: number | null = null;
   private produceThrottleMs: number | null = null;
   private fetchThrottleMs: number | null = null;
+  /** The throttle time that the batches of this ShareFetch have caused. */
+  private acquiredThrottleMs = 0;
   private mutations: ControllerMutationQuota = UNBOUNDED_MUTATIONS;
 
   constructor(
@@ -132,28 +134,43 @@ export class RequestThrottle {
   recordFetch(bytes: number): number {
     const { client, nowMs, sensors: { fetch }, quotas: { allWindowsMs } } = this;
     const requestMs = this.recordRequestTime();
+    const fetchedMs = fetch?.throttleMs(bytes, nowMs) ?? 0;
     const sinceMs = client.fetchesThrottledSinceMs ?? nowMs;
     // Waiting longer than all windows does not help if a batch exceeds their quota, if other connections keep using a
     // part of it, or if fetching alone exceeds the request quota. In Kafka, such a consumer never receives a record.
     const isStarved = nowMs - sinceMs >= allWindowsMs;
-    let throttleMs = 0;
-    if (isStarved && (fetch?.mayOverdraw(sinceMs, nowMs) ?? true)) {
-      fetch?.overdraw(bytes, nowMs);
+    if (fetchedMs === 0 && (requestMs === 0 || isStarved)) {
+      fetch?.pass(bytes, nowMs);
+    } else if (isStarved && fetch!.mayOverdraw(sinceMs, nowMs)) {
+      fetch!.overdraw(bytes, nowMs);
     } else {
-      const debtMs = fetch?.debtMs(nowMs) ?? 0;
-      throttleMs = Math.max(requestMs, debtMs, fetch?.record(bytes, nowMs) ?? 0);
+      // A starved client retries when the debt is paid, because it may be the next to overdraw.
+      const paidMs = isStarved && fetch!.debtMs(nowMs) || Infinity;
+      return this.fetchThrottleMs = this.waitForQuota(
+        Math.max(requestMs, Math.min(fetchedMs, paidMs)),
+      );
     }
-    if (throttleMs > 0) {
-      fetch?.count(-bytes, nowMs);
-      fetch?.noteWait(sinceMs, nowMs, throttleMs + allWindowsMs);
-    }
-    client.fetchesThrottledSinceMs = throttleMs > 0 ? sinceMs : null;
-    return this.fetchThrottleMs = throttleMs;
+    this.endWait();
+    return this.fetchThrottleMs = 0;
+  }
+
+  /** Puts the connection in line for an overdraft. Returns `throttleMs`. */
+  private waitForQuota(throttleMs: number): number {
+    const { client, nowMs, sensors: { fetch }, quotas: { allWindowsMs } } = this;
+    client.fetchesThrottledSinceMs ??= nowMs;
+    fetch?.noteWait(client.fetchesThrottledSinceMs, nowMs, throttleMs + allWindowsMs);
+    return throttleMs;
+  }
+
+  private endWait(): void {
+    const { client, sensors: { fetch } } = this;
+    if (client.fetchesThrottledSinceMs !== null) fetch?.endWait(client.fetchesThrottledSinceMs);
+    client.fetchesThrottledSinceMs = null;
   }
 
   /** Whether earlier responses have used up the fetch quota. */
   get isFetchQuotaExceeded(): boolean {
-    return (this.sensors.fetch?.debtMs(this.nowMs) ?? 0) > 0;
+    return (this.sensors.fetch?.throttleMs(0, this.nowMs) ?? 0) > 0;
   }
 
   /** The bytes that the client may still fetch, or Infinity without a quota. */
@@ -163,14 +180,29 @@ export class RequestThrottle {
     return Number.isNaN(bytes) ? Infinity : Math.trunc(bytes);
   }
 
+  /** The size limit for the first batch of a ShareFetch, which is Infinity if the client may overdraw. */
+  get firstBatchBytesMax(): number {
+    const { client, nowMs, sensors: { fetch } } = this;
+    const mayOverdraw = fetch?.mayOverdraw(client.fetchesThrottledSinceMs ?? nowMs, nowMs) ?? true;
+    return mayOverdraw ? Infinity : this.fetchBytesRemaining;
+  }
+
+  /** Records that a ShareFetch stays empty, because its first batch exceeds `firstBatchBytesMax`. */
+  recordOversizedBatch(): void {
+    this.waitForQuota(0);
+    this.acquiredThrottleMs = Infinity;
+  }
+
   /** Records acquired records immediately, so that the client's other waiting fetches see them. */
   recordAcquired(bytes: number): void {
-    this.sensors.fetch?.charge(bytes, this.nowMs);
+    this.acquiredThrottleMs = this.sensors.fetch?.charge(bytes, this.nowMs) ?? 0;
+    this.endWait();
   }
 
   /** Sets the throttle time of a ShareFetch. The fetch quota causes at most `throttleMsMax` of it. */
   finishShareFetch(throttleMsMax: number): void {
-    const fetchedMs = this.sensors.fetch?.debtMs(this.nowMs) ?? 0;
+    const exceededMs = this.sensors.fetch?.throttleMs(0, this.nowMs) ?? 0;
+    const fetchedMs = Math.max(exceededMs, this.acquiredThrottleMs);
     this.fetchThrottleMs = Math.max(this.recordRequestTime(), Math.min(fetchedMs, throttleMsMax));
   }
 
@@ -179,7 +211,7 @@ export class RequestThrottle {
    * throttled afterward.
    */
   recordRemoteFetch(bytes: number): void {
-    const fetchedMs = this.sensors.fetch?.record(bytes, this.nowMs) ?? 0;
+    const fetchedMs = this.sensors.fetch?.charge(bytes, this.nowMs) ?? 0;
     this.fetchThrottleMs = Math.max(this.recordRequestTime(), fetchedMs);
   }
 

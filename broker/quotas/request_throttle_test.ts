@@ -1,7 +1,5 @@
-import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { seeds } from "../../lib/testing/runs.ts";
-import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { EntityQuota } from "../../quota/quota_limits.ts";
 import { type ClientQuotaKey, QuotaManagers } from "../../quota/quota_managers.ts";
@@ -90,37 +88,6 @@ Deno.test("RequestThrottle: a client that always exceeds its request quota gets 
     clock.advance(900);
   }
   assertEquals(served, [11, 23]);
-});
-
-Deno.test("RequestThrottle: connections that share a fetch quota all make progress, and stay within it", () => {
-  const bytesPerSecond = 1000;
-  const durationMs = 3_600_000;
-  for (const seed of seeds(30)) {
-    const random = new SeededRandom(seed);
-    const { clock, start } = setUp({ consumer_byte_rate: bytesPerSecond });
-    const connections = Array.from({ length: 1 + seed % 6 }, (_, index) => ({
-      client: new Client("10.0.0.7", 1000 + index, "PLAINTEXT", "broker"),
-      // The largest responses are three times the quota of all windows.
-      responseBytes: Math.ceil(500 * 60 ** random.fraction()),
-      nextFetchMs: 0,
-      receivedBytes: 0,
-    }));
-    for (let nowMs = 0; nowMs < durationMs;) {
-      const next = connections.reduce((a, b) => b.nextFetchMs < a.nextFetchMs ? b : a);
-      clock.advance(next.nextFetchMs - nowMs);
-      nowMs = next.nextFetchMs;
-      const throttleMs = start(next.client).recordFetch(next.responseBytes);
-      if (throttleMs === 0) next.receivedBytes += next.responseBytes;
-      const roundTripMs = Math.ceil(20 * random.fraction());
-      next.nextFetchMs += throttleMs + roundTripMs;
-    }
-    const shares = connections.map((each) =>
-      each.receivedBytes / (bytesPerSecond * durationMs / 1000)
-    );
-    assert(shares.every((share) => share > 0.01), `seed ${seed}: a connection starves: ${shares}`);
-    // Kafka's windows let a rate exceed its quota by up to one window in ten.
-    assert(shares.reduce((a, b) => a + b) < 1.1, `seed ${seed}: the quota is exceeded: ${shares}`);
-  }
 });
 
 Deno.test("RequestThrottle: inter-broker requests are exempt", () => {

@@ -255,6 +255,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
 
   private acquire(partition: SessionPartition, parts: number): "done" | "skipped" | "full" {
     const { request: { maxRecords, batchSize, shareAcquireMode }, bytes } = this;
+    const { throttle } = this.context;
     const { source, topicId, index } = partition;
     if (!this.mayAcquire) return "full";
     if (source === null || this.deliveries.has(partition) || this.errors.has(partition)) {
@@ -271,14 +272,20 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       const result = source.acquire(this.session, this.arrivedMs, limits, {
         bytesMax: Math.max(0, Math.floor((this.bytesMax - bytes) / parts)),
         decryptedBytesMax: Math.max(0, DECRYPTED_BYTES_MAX - bytes),
-        remainingBytes: bytes === 0 ? Infinity : this.bytesMax - bytes,
+        remainingBytes: bytes === 0
+          ? throttle?.firstBatchBytesMax ?? Infinity
+          : this.bytesMax - bytes,
       });
+      if (result === "too large" && bytes === 0) {
+        throttle?.recordOversizedBatch();
+        this.complete();
+      }
       if (result === "too large") return "full";
       if (typeof result === "string") return result === "skipped" ? result : "done";
       this.deliveries.set(partition, result);
       this.session.isEvictable = false;
       this.bytes += result.records.byteLength;
-      this.context.throttle?.recordAcquired(result.records.byteLength);
+      throttle?.recordAcquired(result.records.byteLength);
       for (const each of result.acquired) {
         this.recordCount += each.lastOffset - each.firstOffset + 1;
       }

@@ -533,6 +533,7 @@ import "../../../protocol/transaction_records/mod.ts";
 import "../../../protocol/wait_report.ts";
 import "../../../quota/connection_rates.ts";
 import "../../../quota/controller_mutation_quota.ts";
+import "../../../quota/fetch_sensor.ts";
 import "../../../quota/quota_limits.ts";
 import "../../../quota/quota_managers.ts";
 import "../../../quota/rate_sensor.ts";

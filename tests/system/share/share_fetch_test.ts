@@ -304,9 +304,23 @@ Deno.test("share fetch: a client over its quota acquires nothing", async () => {
   assertEquals(first.responses[0].partitions[0].acquiredRecords.length, 1);
   const second = await slow("b");
   assert(first.throttleTimeMs > 0 && second.throttleTimeMs > 0);
-  assertEquals(second.responses, []);
+  assertEquals(second.responses[0].partitions[0].acquiredRecords, []);
   assert(failureOf(second) !== undefined, "a throttled session also learns that its fetches yield");
   assertEquals(await (await node.member("c")).ranges(), ["1-1#1"]);
+});
+
+Deno.test("share fetch: a batch that overdraws the quota does not block another member's small batch", async () => {
+  await using node = await ShareNode.start();
+  await produce(node, "x".repeat(500_000));
+  await produce(node, "small");
+  const entity = [{ entityType: "client-id", entityName: "slow" }];
+  const ops = [{ key: "consumer_byte_rate", value: 1000 }];
+  await node.admin.request(AlterClientQuotas, 1, { entries: [{ entity, ops }] });
+  await waitUntil(() => node.services.quotas.areEnabled);
+  for (const [id, range] of [["a", "0-0#1"], ["b", "1-1#1"]]) {
+    const member = new WireMember(await node.node.connect("slow"), node.topicId, id);
+    assertEquals(await member.ranges(), [range]);
+  }
 });
 
 Deno.test("share fetch: waiting fetches share one quota, and their throttle time is far below a lock's duration", async () => {
