@@ -8,6 +8,7 @@ import { Deadline } from "../lib/async/deadline.ts";
 import { temporaryCopy } from "../lib/bytes.ts";
 import { ChurnMap } from "../lib/collections/churn_map.ts";
 import { messageOf } from "../lib/error_message.ts";
+import { setSocketOptions } from "../lib/net/socket_options.ts";
 import { SocketWriter } from "../lib/net/socket_writer.ts";
 import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
@@ -139,7 +140,7 @@ export class ClientConnection {
         socket.close();
         throw new Error("no process is listening on that port");
       }
-      socket.setNoDelay(true);
+      setSocketOptions(socket, { keepAlive: false });
       return new ClientConnection(socket, options, startMs);
     } catch (error) {
       const reason = messageOf(error);

@@ -7,6 +7,7 @@ import { hasSasl, hasTls } from "../../config/security/protocols.ts";
 import { awaitWithTimeout, type Clock, type Timer } from "../../lib/async/clock.ts";
 import { aboutEvery } from "../../lib/async/periodic.ts";
 import { messageOf } from "../../lib/error_message.ts";
+import { runAcceptLoop } from "../../lib/net/accept_loop.ts";
 import { withDirectReads } from "../../lib/net/direct_reads.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
@@ -42,9 +43,6 @@ const RESPONSE_HEADROOM_BYTES = 16 * 1024 * 1024;
 
 /** The interval between checks for idle connections. */
 const IDLE_CHECK_MS = 1_000;
-
-/** The backoff after `accept` fails, for example with too many open files. */
-const ACCEPT_BACKOFF_MS = 100;
 
 /** With more connections than this, accepting and closing them is spread over event loop iterations. */
 const UNPACED_CONNECTIONS_MAX = 100;
@@ -266,24 +264,21 @@ export class Server {
     }
   }
 
-  private async acceptAll(listener: OpenListener): Promise<void> {
-    while (this.listeners.includes(listener)) {
-      const slot = this.peers.usesListener(listener.spec) ? null : this.limits.waitForSlot();
-      if (slot !== null) {
-        await slot;
-        continue;
-      }
-      try {
-        await this.admit(withDirectReads(await listener.socket.accept()), listener);
+  private acceptAll(listener: OpenListener): void {
+    const { spec } = listener;
+    void runAcceptLoop({
+      listener: listener.socket,
+      isOpen: () => this.listeners.includes(listener),
+      waitForSlot: () => this.peers.usesListener(spec) ? null : this.limits.waitForSlot(),
+      handle: async (socket) => {
+        await this.admit(withDirectReads(socket), listener);
         if (this.connections.size > UNPACED_CONNECTIONS_MAX) {
           await this.scheduler.admit("connection", listener);
         }
-      } catch (error) {
-        if (!this.listeners.includes(listener)) return;
-        this.acceptFailed.log({ listener: listener.spec.name, error: String(error) });
-        await this.sleep(ACCEPT_BACKOFF_MS);
-      }
-    }
+      },
+      sleep: (ms) => this.sleep(ms),
+      warn: (error) => this.acceptFailed.log({ listener: spec.name, error: String(error) }),
+    });
   }
 
   /** Resolves after `ms`, or earlier if the listeners are closed. */
@@ -380,8 +375,6 @@ export class Server {
       }
       return this.options.process(frame, start, end, client);
     };
-    socket.setNoDelay(true);
-    socket.setKeepAlive(true);
     const client = new Client(host, port, spec.name, spec.role);
     client.requestBytesMax = config.number("socket.request.max.bytes");
     const tls = security?.transportOf(socket, client) ?? null;

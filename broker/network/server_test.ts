@@ -3,6 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import type { Listen } from "../../lib/net/sockets.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { resetConnections } from "../../lib/testing/reset_connections.ts";
 import { listenerSpecs } from "./listeners.ts";
 import { ListenError, Server } from "./server.ts";
 import {
@@ -14,6 +15,8 @@ import {
   TestServer,
 } from "../testing/test_server.ts";
 import { LoopDeadline, waitUntil } from "../../lib/testing/wait.ts";
+
+const ACCEPT_FAILED = "failed to accept connection";
 
 function unboundServer(config: BrokerConfig, listen?: Listen): Server {
   return new Server({
@@ -51,6 +54,17 @@ Deno.test("server: a malformed request closes only its connection", async () => 
   assertEquals(served.logger.closeReasons.length, 1);
   const [{ fields }] = served.logger.of("connection closed");
   assertEquals(fields.client, `127.0.0.1:${(bad.socket.localAddr as Deno.NetAddr).port}`);
+});
+
+Deno.test("server: connections that were reset before they were accepted cause no backoff or warning", async () => {
+  await using served = new TestServer({ clock: new ManualClock() });
+  await resetConnections(served.ports[0], 20);
+  using client = await served.start().connect();
+  await waitUntil(() =>
+    served.server.connectionCount > 0 || served.logger.of(ACCEPT_FAILED).length > 0
+  );
+  assertEquals(served.logger.of(ACCEPT_FAILED), []);
+  assertEquals(await client.request(1), 1);
 });
 
 Deno.test("server: bind() reports a port that is in use and releases the ports already bound", () => {

@@ -5,6 +5,7 @@
  */
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
 import { type Scheduler, schedulerOf } from "../../lib/async/scheduler.ts";
+import { runAcceptLoop } from "../../lib/net/accept_loop.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
@@ -15,9 +16,6 @@ import type { ConnectionLimits } from "../../broker/network/connection_limits.ts
 import { HTTP_LISTENER } from "../../broker/network/https_listeners.ts";
 import { INNER_HOST, LoopbackRelay } from "./loopback_relay.ts";
 import type { Peer } from "./request_origin.ts";
-
-/** The backoff after a failed accept, such as when there are too many open files. */
-const ACCEPT_BACKOFF_MS = 100;
 
 /** How often idle connections are checked for. */
 const IDLE_CHECK_MS = 1_000;
@@ -69,7 +67,7 @@ export class HttpConnections {
   private isClosed = false;
 
   constructor(private readonly options: HttpConnectionsOptions) {
-    const { clock, logger } = options;
+    const { listener, limits, clock, logger } = options;
     this.acceptFailed = new RateLimitedWarning(
       "failed to accept an HTTP connection",
       logger,
@@ -77,7 +75,14 @@ export class HttpConnections {
     );
     this.scheduler = schedulerOf(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
-    void this.acceptAll();
+    void runAcceptLoop({
+      listener,
+      isOpen: () => !this.isClosed,
+      waitForSlot: () => limits.waitForSlot(),
+      handle: (socket) => this.serveWhenSlotFree(socket),
+      sleep: (ms) => sleep(clock, ms),
+      warn: (error) => this.acceptFailed.log({ error: String(error) }),
+    });
   }
 
   /** Returns undefined for a connection that was not relayed by this class. */
@@ -90,32 +95,18 @@ export class HttpConnections {
     return this.scheduler.admit("service", this.owners[owner]);
   }
 
-  private async acceptAll(): Promise<void> {
-    const { listener, limits, clock } = this.options;
-    while (!this.isClosed) {
-      const capacity = limits.waitForSlot();
-      if (capacity !== null) {
-        await capacity;
-        continue;
-      }
-      try {
-        const socket = await listener.accept();
-        await this.admit("unauthenticated");
-        const host = withoutMapping(socket.remoteAddr.hostname);
-        // A connection that will be rejected must not evict another.
-        while (!this.isClosed && limits.rejectionReason(host) === null) {
-          const capacity = limits.acquireSlot(true);
-          if (capacity === null) break;
-          await capacity;
-        }
-        if (this.isClosed) socket.close();
-        else void this.serve(socket);
-      } catch (error) {
-        if (this.isClosed) return;
-        this.acceptFailed.log({ error: String(error) });
-        await sleep(clock, ACCEPT_BACKOFF_MS);
-      }
+  private async serveWhenSlotFree(socket: Deno.TcpConn): Promise<void> {
+    const { limits } = this.options;
+    await this.admit("unauthenticated");
+    const host = withoutMapping(socket.remoteAddr.hostname);
+    // A connection that will be rejected must not evict another.
+    while (!this.isClosed && limits.rejectionReason(host) === null) {
+      const capacity = limits.acquireSlot(true);
+      if (capacity === null) break;
+      await capacity;
     }
+    if (this.isClosed) socket.close();
+    else void this.serve(socket);
   }
 
   private async serve(socket: Deno.TcpConn): Promise<void> {
@@ -127,12 +118,6 @@ export class HttpConnections {
       socket.close();
       logger.info("connection rejected", { reason, client: host, listener: HTTP_LISTENER });
       return;
-    }
-    try {
-      socket.setNoDelay(true);
-      socket.setKeepAlive(true);
-    } catch {
-      // macOS throws here if the client has already disconnected. The first read detects that.
     }
     const client = new Client(host, port, HTTP_LISTENER, "broker");
     const transport = encrypt?.(socket, client) ?? socket;

@@ -1,4 +1,6 @@
 /** `zookeeper-server-start` only opens the client port, which Testcontainers waits for (ADR 31). */
+import { sleep, systemClock } from "../../../lib/async/clock.ts";
+import { runAcceptLoop } from "../../../lib/net/accept_loop.ts";
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { parseProperties } from "../../../lib/text/properties.ts";
 import { type Command, ExitCode, onlyArgument } from "../../command.ts";
@@ -21,7 +23,13 @@ export const zookeeperPort: Command = {
     }
     using listener = Deno.listen({ port });
     printError(`This image has no ZooKeeper. Port ${port} is open only for readiness checks.`);
-    for await (const connection of listener) connection.close();
+    await runAcceptLoop({
+      listener,
+      isOpen: () => true,
+      handle: (connection) => connection.close(),
+      sleep: (ms) => sleep(systemClock, ms),
+      warn: (error) => printError(`Failed to accept a connection on port ${port}: ${error}`),
+    });
     return ExitCode.OK;
   },
 };

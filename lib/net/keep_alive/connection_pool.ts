@@ -1,5 +1,6 @@
 /** The keep-alive connections to one origin. */
 import type { Clock, Timer } from "../../async/clock.ts";
+import { setSocketOptions } from "../socket_options.ts";
 import type { Socket } from "../sockets.ts";
 import { HttpConnection } from "./connection.ts";
 
@@ -33,7 +34,7 @@ export class ConnectionPool {
 
   async connect(signal: AbortSignal): Promise<HttpConnection> {
     const { socket, plain } = await this.open(signal);
-    plain.setNoDelay(true);
+    setSocketOptions(plain, { keepAlive: false });
     return new HttpConnection(socket, plain, this.lineBytesMax);
   }
 
