@@ -54,6 +54,35 @@ function hasQuorum(nodeId: number, { raft, loader: { image } }: NodeMetadata): b
   return liveVoters.length > raft.voters.length / 2;
 }
 
+/** Creates the components with which the active controller detects failed and slow brokers. */
+function createBrokerWatchers(
+  { config, directories: { nodeId }, environment, metadata, peers }: NodeControlOptions,
+): Pick<NodeControl, "slowBrokers" | "heartbeatManager"> {
+  const { clock, areas } = environment;
+  const logger = areas.of("controller");
+  const { raft, controller } = metadata;
+  const slowBrokers: SlowBrokerManager = new SlowBrokerManager({
+    nodeId,
+    controller,
+    config,
+    clock,
+    logger,
+    unresponsiveBrokers: () => heartbeatManager.unresponsiveBrokers(),
+  });
+  const heartbeatManager = new BrokerHeartbeatManager({
+    nodeId,
+    controller,
+    clock,
+    logger,
+    sessionMs: () => config.number("broker.session.timeout.ms"),
+    isConnectionRefused: (id) => peers.isConnectionRefused(id),
+    probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
+    lastLeader: () => raft.lastLeaderContact,
+    onUnresponsive: () => slowBrokers.act(),
+  });
+  return { slowBrokers, heartbeatManager };
+}
+
 export class NodeControl {
   readonly channel: ControllerChannel;
   readonly lifecycle: BrokerLifecycle;
@@ -105,25 +134,9 @@ export class NodeControl {
       () => metadata.loader.image,
       clock,
     );
-    this.slowBrokers = new SlowBrokerManager({
-      nodeId,
-      controller,
-      config,
-      clock,
-      logger,
-      unresponsiveBrokers: () => this.heartbeatManager.unresponsiveBrokers(),
-    });
-    this.heartbeatManager = new BrokerHeartbeatManager({
-      nodeId,
-      controller,
-      clock,
-      logger,
-      sessionMs: () => config.number("broker.session.timeout.ms"),
-      isConnectionRefused: (id) => peers.isConnectionRefused(id),
-      probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
-      lastLeader: () => raft.lastLeaderContact,
-      onUnresponsive: () => this.slowBrokers.act(),
-    });
+    const { slowBrokers, heartbeatManager } = createBrokerWatchers(options);
+    this.slowBrokers = slowBrokers;
+    this.heartbeatManager = heartbeatManager;
     this.internalTopics = new InternalTopicMonitor({
       config,
       clock,
@@ -133,7 +146,7 @@ export class NodeControl {
       logStartOffset: options.logStartOffset,
     });
     this.periodicWork = new PeriodicWork({ controller, config, clock, logger });
-    const { channel, lifecycle, slowBrokers, heartbeatManager, periodicWork } = this;
+    const { channel, lifecycle, periodicWork } = this;
     for (const each of [channel, lifecycle, slowBrokers, heartbeatManager, periodicWork]) {
       raft.addListener(each);
     }

@@ -412,17 +412,20 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       const hasGrown = partition.appendFetched(data);
       if (log.logStartOffset !== followed.durableStartOffset) this.pendingStarts.add(followed);
-      if (hasGrown) {
-        this.unflushed.add(partition);
-        const isOffered = hasMovableMark(data.unknownTaggedFields);
-        followed.moveOfferedMs = isOffered ? this.options.clock.monotonic() : -Infinity;
-      } else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
+      if (hasGrown) this.onGrown(followed, data);
+      else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       if (this.isThrottled(followed)) this.pauseWhileThrottled(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);
       else this.session.put(followed);
     } catch (error) {
       this.fail(followed, error);
     }
+  }
+
+  private onGrown(followed: FollowedPartition, { unknownTaggedFields }: PartitionData): void {
+    this.unflushed.add(followed.partition);
+    const isOffered = hasMovableMark(unknownTaggedFields);
+    followed.moveOfferedMs = isOffered ? this.options.clock.monotonic() : -Infinity;
   }
 
   private isThrottled({ partition, leaderHighWatermark }: FollowedPartition): boolean {
