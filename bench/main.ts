@@ -9,6 +9,7 @@ import { VERSION } from "../lib/version.ts";
 import { PROJECT } from "../tests/support/processes/spawn.ts";
 import type { Configs } from "./brokers/broker.ts";
 import { requireKafka } from "./brokers/install_kafka.ts";
+import { FAILOVER_PARTITIONS } from "./failover/failover.ts";
 import { FAULT_RUN_MINUTES } from "./faults/faults.ts";
 import { describeCommit, describeMachine } from "./machine.ts";
 import { PARTS } from "./parts.ts";
@@ -36,7 +37,8 @@ const OPTIONS = {
   },
   only: {
     value: "TEXT",
-    summary: "Run only the workloads whose name contains TEXT (faults: a comma-separated list).",
+    summary:
+      "Run only the workloads whose name contains TEXT (faults, failover: a comma-separated list).",
   },
   percent: {
     value: "N",
@@ -44,20 +46,27 @@ const OPTIONS = {
   },
   minutes: {
     value: "N",
-    summary: "Duration of soak (default: 2), secured-overload (5) or faults (20 per cluster).",
+    summary:
+      `Duration of soak (default: 2), secured-overload (5) or faults (${FAULT_RUN_MINUTES} per cluster).`,
   },
-  concurrent: { summary: "Run the clusters of faults at the same time instead of in turn." },
+  concurrent: {
+    summary: "Run the clusters of faults or failover at the same time instead of in turn.",
+  },
   "producer-config": {
     value: "KEY=VALUE",
     repeated: true,
-    summary: "Set a librdkafka config for the producers of faults; can be repeated.",
+    summary: "Set a librdkafka config for the main producers of faults; can be repeated.",
   },
-  partitions: { value: "N", summary: "Partition count of the scale part (default: 10000)." },
+  partitions: {
+    value: "N",
+    summary: "Partition count of scale (default: 10000) or failover (20000).",
+  },
   "kafka-home": {
     value: "DIR",
     summary: "Unpacked Kafka release with jars in libs/ (default: $KAFKA_HOME).",
   },
   "without-kafka": { summary: "Measure only Takhin. Kafka's tools are still required." },
+  "without-takhin": { summary: "Measure only Kafka, in faults or failover." },
   against: {
     value: "NAME=DIR",
     repeated: true,
@@ -77,7 +86,7 @@ const QUICK_PERCENT = 12;
 const SOAK_MINUTES = 2;
 const OVERLOAD_MINUTES = 5;
 const SCALE_PARTITIONS = 10_000;
-const SCALE_PARTITIONS_MIN = 100;
+const PARTITIONS_MIN = 100;
 
 /** Returns the directories of the other checkouts by name. Throws `ArgumentError`. */
 function otherCheckouts(args: Arguments): Map<string, string> {
@@ -133,6 +142,21 @@ function help(): string {
   ].join("\n");
 }
 
+/** Throws `ArgumentError`. */
+function measuresTakhin(args: Arguments, parts: readonly string[]): boolean {
+  if (!args.has("without-takhin")) return true;
+  const unsupported = parts.find((name) => !PARTS[name].runsKafkaAlone);
+  if (unsupported !== undefined) {
+    throw new ArgumentError(`the part ${unsupported} needs Takhin; remove --without-takhin`);
+  }
+  if (args.has("without-kafka")) {
+    throw new ArgumentError(
+      "no broker is left to measure; remove --without-takhin or --without-kafka",
+    );
+  }
+  return false;
+}
+
 /** Determines which parts to run, and with which settings. Throws `ArgumentError`. */
 function plan(args: Arguments): Plan {
   const full = args.has("full");
@@ -143,13 +167,13 @@ function plan(args: Arguments): Plan {
   );
   const only = args.text("only") ?? "";
   const percent = args.integer("percent", 1) ?? (quick ? QUICK_PERCENT : 100);
-  const partitions = args.integer("partitions", SCALE_PARTITIONS_MIN) ?? SCALE_PARTITIONS;
+  const partitions = args.integer("partitions", PARTITIONS_MIN);
   const partial = percent !== 100 || only !== "" || args.has("without-kafka") ||
-    partitions !== SCALE_PARTITIONS;
+    args.has("without-takhin") || args.has("partitions");
   if (args.has("write") && partial) {
     throw new ArgumentError(
-      "--write requires unmodified workloads; remove --percent, --only, --partitions " +
-        "and --without-kafka",
+      "--write requires unmodified workloads; remove --percent, --only, --partitions, " +
+        "--without-kafka and --without-takhin",
     );
   }
   if (args.has("write") && args.texts("against").length > 0) {
@@ -169,8 +193,10 @@ function plan(args: Arguments): Plan {
     faultMinutes: args.integer("minutes", 1) ?? FAULT_RUN_MINUTES,
     concurrent: args.has("concurrent"),
     producerConfigs: producerConfigs(args),
-    partitions,
+    partitions: partitions ?? SCALE_PARTITIONS,
+    failoverPartitions: partitions ?? FAILOVER_PARTITIONS,
     checkouts: otherCheckouts(args),
+    measuresTakhin: measuresTakhin(args, parts),
     measuresKafka: !args.has("without-kafka"),
   };
 }

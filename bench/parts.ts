@@ -6,6 +6,7 @@ import { iceberg } from "./connect/iceberg.ts";
 import { slowReads } from "./disk/reads.ts";
 import { slowFsync } from "./disk/slow_fsync.ts";
 import { slowWrites } from "./disk/writes.ts";
+import { failover } from "./failover/failover.ts";
 import { FAULT_RUN_MINUTES, faults } from "./faults/faults.ts";
 import { consolePart } from "./http/console.ts";
 import { isolation } from "./http/isolation.ts";
@@ -84,6 +85,8 @@ export interface PartEntry {
   readonly sharesBrokers?: true;
   /** Set if a full run also measures the checkouts of `--against` in this part. */
   readonly comparesCheckouts?: true;
+  /** Set if the part supports `--without-takhin`. */
+  readonly runsKafkaAlone?: true;
 }
 
 type Flag = Exclude<keyof PartEntry, "summary" | "run" | "minutes" | "roundMinutesMax">;
@@ -208,9 +211,20 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
       "write availability during disk, network, clock and process faults (needs root)",
       faults,
       "extra",
+      "runsKafkaAlone",
     ),
     // Takhin and Kafka run in turn, and waiting for recovery can prolong each run.
     minutes: 3 * FAULT_RUN_MINUTES,
+  },
+  failover: {
+    ...part(
+      "leader moves after a pause and a kill, with 20,000 partitions and little CPU (needs root)",
+      failover,
+      "extra",
+      "runsKafkaAlone",
+    ),
+    // A cluster that struggles to settle takes several minutes for each step.
+    minutes: 150,
   },
   compaction: standalone(
     "log compaction under load",

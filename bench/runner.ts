@@ -21,6 +21,7 @@ export interface Plan extends
     | "soakMinutes"
     | "overloadMinutes"
     | "faultMinutes"
+    | "failoverPartitions"
     | "concurrent"
     | "producerConfigs"
   > {
@@ -29,6 +30,7 @@ export interface Plan extends
   readonly partitions: number;
   /** The directories of other checkouts of Takhin, by column name. */
   readonly checkouts: ReadonlyMap<string, string>;
+  readonly measuresTakhin: boolean;
   readonly measuresKafka: boolean;
 }
 
@@ -96,9 +98,9 @@ export class Runner implements AsyncDisposable {
   }
 
   private kinds(includesCheckouts: boolean): BrokerKind[] {
-    const { checkouts, measuresKafka } = this.plan;
+    const { checkouts, measuresTakhin, measuresKafka } = this.plan;
     return [
-      takhin(TAKHIN, PROJECT),
+      ...measuresTakhin ? [takhin(TAKHIN, PROJECT)] : [],
       ...includesCheckouts ? [...checkouts].map(([name, project]) => takhin(name, project)) : [],
       ...measuresKafka ? [this.kafka] : [],
     ];

@@ -60,10 +60,19 @@ export class Kafka implements BrokerKind {
   readonly name = "kafka";
 
   /** `jars` is a directory with the jars of one Kafka version. */
-  constructor(private readonly jars: string, private readonly settings: Settings = () => ({})) {}
+  constructor(
+    private readonly jars: string,
+    private readonly settings: Settings = () => ({}),
+    private readonly brokerHeap: readonly string[] = BROKER_HEAP,
+  ) {}
 
   with(settings: Settings): BrokerKind {
-    return new Kafka(this.jars, settings);
+    return new Kafka(this.jars, settings, this.brokerHeap);
+  }
+
+  /** Returns a copy whose broker has another heap size. */
+  withHeap(gibibytes: number): BrokerKind {
+    return new Kafka(this.jars, this.settings, [`-Xmx${gibibytes}G`, `-Xms${gibibytes}G`]);
   }
 
   get classPath(): string {
@@ -96,7 +105,7 @@ export class Kafka implements BrokerKind {
 
   command(directory: string, port: number, host?: string): string[] {
     const config = this.writeConfig(directory, port, host);
-    return this.server(directory, BROKER_HEAP, KAFKA_MAIN, config);
+    return this.server(directory, this.brokerHeap, KAFKA_MAIN, config);
   }
 
   /** Returns the command that runs a distributed Kafka Connect worker. */

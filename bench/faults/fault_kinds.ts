@@ -7,6 +7,9 @@ import { BROKER_PORT, CONTROLLER_PORT, type FaultyNode } from "./faulty_node.ts"
 export const DAY_SECONDS = 86_400;
 /** The fault that also separates a node from its clients. */
 export const ISOLATION = "isolation";
+/** The fault that isolates a node from its peers, while its clients still reach it. */
+export const BLOCKED_PEERS = "blocked peers";
+export const PAUSE_MS = 2500;
 const LOSS_PERCENT = 20;
 /** The forward step exceeds the retention of seven days. */
 const CLOCK_STEPS_SECONDS = [8 * DAY_SECONDS, -1800];
@@ -34,6 +37,7 @@ export const NETWORK_FAULTS: Readonly<Record<string, Fault>> = {
     await network.drop({ from: [node.host], to: hostsOf(peers), port: CONTROLLER_PORT });
   },
   [ISOLATION]: ({ node, network }) => network.isolate(node.host),
+  [BLOCKED_PEERS]: ({ node, peers, network }) => network.isolate(node.host, hostsOf(peers)),
   "packet loss": ({ node, peers, network }) =>
     network.isolate(node.host, hostsOf(peers), LOSS_PERCENT),
   "slow link": ({ node, network }) => network.limitRate(node.host, SLOW_LINK_KILOBITS_PER_SECOND),
@@ -49,5 +53,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     return `${clockStepSeconds} s`;
   },
   "kill": ({ node }) => node.kill(),
+  "pause": ({ node }) => node.pause(PAUSE_MS),
   ...NETWORK_FAULTS,
 };

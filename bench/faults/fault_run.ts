@@ -1,23 +1,30 @@
 /** Applies a schedule of faults to one cluster under load. */
-import { joinPath } from "../../lib/fs/files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { ProgramError } from "../../tests/support/processes/spawn.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { addTopics } from "../../tests/support/topics.ts";
+import type { Configs } from "../brokers/broker.ts";
+import type { ClientPrograms } from "./client_programs.ts";
 import { activeControllerOf, findProblem } from "./cluster_state.ts";
-import { FAULTS, NETWORK_FAULTS } from "./fault_kinds.ts";
-import type { FaultyCluster } from "./faulty_cluster.ts";
+import { BLOCKED_PEERS, FAULTS, NETWORK_FAULTS } from "./fault_kinds.ts";
+import { type FaultyCluster, POLL_INTERVAL_MS } from "./faulty_cluster.ts";
 import type { FaultyNode } from "./faulty_node.ts";
-import { type LoadProgram, PacedLoad } from "./paced_load.ts";
+import { type ClientRecords, OnePartitionClients } from "./one_partition_clients.ts";
+import { PacedLoad } from "./paced_load.ts";
 import { describeWrites, type Log } from "./progress.ts";
 import type { Role, Schedule, ScheduledFault } from "./schedule.ts";
-import { TOPIC_NAMES, TOPIC_TYPES, TOPICS } from "./topics.ts";
-import type { Period } from "./write_log.ts";
+import {
+  DEFAULT_TIMEOUT_WORKLOADS,
+  MAIN_WORKLOADS,
+  namesOf,
+  TOPIC_NAMES,
+  TOPICS,
+  topicsOf,
+  type Workload,
+} from "./topics.ts";
+import { type Period, slowestOf } from "./write_log.ts";
 
-const STARTUP_MS_MAX = 180_000;
 /** The unmeasured load before the first fault, during which the JVM compiles the write path. */
 const WARMUP_MS = 10_000;
-const POLL_INTERVAL_MS = 250;
 
 /** The limits on one wait for recovery, and on all of them, in case a cluster never recovers. */
 const RECOVERY_MS_MAX = 120_000;
@@ -30,89 +37,107 @@ export interface AppliedFault extends ScheduledFault {
   readonly wait: Period;
   /** False if it affected no packet or call, or if the cluster had not recovered before it. */
   readonly hadEffect: boolean;
+  /** Empty unless the fault isolates the node from its peers. */
+  readonly onePartition: readonly ClientRecords[];
+}
+
+export interface ClientSetup {
+  readonly programs: ClientPrograms;
+  /** Additional librdkafka configs for the producers of `MAIN_WORKLOADS`. */
+  readonly mainConfigs: Configs;
+  /** Receives the clients' logs. */
+  readonly directory: string;
 }
 
 export class FaultRun implements AsyncDisposable {
-  /** In the order of `TOPIC_TYPES`. */
-  readonly loads: PacedLoad[] = [];
+  readonly mainLoads: PacedLoad[] = [];
+  readonly defaultTimeoutLoads: PacedLoad[] = [];
   readonly applied: AppliedFault[] = [];
   /** How often a node was restarted because the cluster did not recover. */
   forcedRestarts = 0;
   /** The node whose last fault is the oldest is first. */
   private nodesByLastFault: readonly FaultyNode[];
   private isRecovered = true;
+  private readonly log: Log;
 
-  constructor(readonly cluster: FaultyCluster, readonly log: Log) {
+  constructor(readonly cluster: FaultyCluster, private readonly clients: ClientSetup) {
     this.nodesByLastFault = cluster.nodes;
+    this.log = cluster.log;
   }
 
-  /** Starts the nodes and the producers, whose logs go to `directory`. Throws `ProgramError`. */
-  async start(loadProgram: LoadProgram, directory: string): Promise<void> {
+  /** The producers that run during all faults. */
+  get loads(): PacedLoad[] {
+    return [...this.mainLoads, ...this.defaultTimeoutLoads];
+  }
+
+  /** Starts the nodes and the producers. Throws `ProgramError`. */
+  async start(): Promise<void> {
     const { cluster } = this;
-    for (const node of cluster.nodes) node.start();
-    await this.requireStartup(() => findProblem(cluster, []));
+    await cluster.requireStartup(() => findProblem(cluster, []));
     using client = cluster.createClient();
     await addTopics(client, TOPICS);
-    await this.requireStartup(() => findProblem(cluster));
-    for (const [i, type] of TOPIC_TYPES.entries()) {
-      const logPath = joinPath(directory, `producer-${i + 1}.log`);
-      this.loads.push(new PacedLoad(loadProgram, cluster.bootstrapServers, type, logPath));
+    await cluster.requireStartup(() => findProblem(cluster, TOPIC_NAMES));
+    for (const workload of MAIN_WORKLOADS) {
+      this.mainLoads.push(this.startLoad(workload, this.clients.mainConfigs));
+    }
+    for (const workload of DEFAULT_TIMEOUT_WORKLOADS) {
+      this.defaultTimeoutLoads.push(this.startLoad(workload));
     }
     for (const load of this.loads) await load.untilWriting();
     await sleep(WARMUP_MS);
-    await this.requireStartup(() => findProblem(cluster));
+    await cluster.requireStartup(() => findProblem(cluster, TOPIC_NAMES));
   }
 
-  private async requireStartup(check: () => Promise<string | null>): Promise<void> {
-    const problem = await this.untilResolved(check, STARTUP_MS_MAX);
-    if (problem === null) return;
-    throw new ProgramError(`the cluster did not start within ${STARTUP_MS_MAX} ms: ${problem}`);
-  }
-
-  /** Polls until `check` finds no problem. Returns the last problem after a timeout, or else null. */
-  private async untilResolved(
-    check: () => Promise<string | null>,
-    timeoutMs: number,
-  ): Promise<string | null> {
-    const deadlineMs = Date.now() + timeoutMs;
-    for (;;) {
-      this.restartNodes();
-      const problem = await check();
-      if (problem === null || Date.now() >= deadlineMs) return problem;
-      await sleep(POLL_INTERVAL_MS);
-    }
-  }
-
-  /** Starts the nodes that are not running, as a service manager would. */
-  restartNodes(): void {
-    for (const node of this.cluster.nodes) {
-      if (node.hasExited) this.log(`  node ${node.id} has exited unexpectedly; restarting it`);
-      node.start();
-    }
+  private startLoad(workload: Workload, configs?: Configs): PacedLoad {
+    const { cluster: { bootstrapServers }, clients: { programs, directory } } = this;
+    const command = programs.producers[workload.client];
+    return new PacedLoad({ command, configs, bootstrapServers, workload, directory });
   }
 
   /** Applies all faults, and then stops the producers. */
   async applyAll({ faults, periodMs }: Schedule): Promise<void> {
     for (const [i, fault] of faults.entries()) {
       const node = await this.selectNode(fault.role);
+      await using clients = fault.kind === BLOCKED_PEERS ? this.startClientsOf(node) : null;
+      await clients?.warmUp();
       this.log(
         `fault ${i + 1} of ${faults.length}: ${fault.kind} on node ${node.id} (${fault.role})`,
       );
-      const startMs = Date.now();
-      const period = { startMs, endMs: startMs + periodMs };
-      const hadEffect = await this.apply(fault, node, periodMs / 2);
-      while (Date.now() < period.endMs) {
-        this.restartNodes();
-        await sleep(Math.min(POLL_INTERVAL_MS, period.endMs - Date.now()));
-      }
-      const wait = await this.waitForRecovery(period, node);
-      this.applied.push({ ...fault, period, wait, hadEffect });
-      for (const load of this.loads) {
-        load.requireRunning();
-        this.log(`  ${describeWrites(load, period)}`);
-      }
+      this.applied.push(await this.runPeriod(fault, node, periodMs, clients));
     }
     await Promise.all(this.loads.map((load) => load.stop()));
+  }
+
+  private startClientsOf({ id: leaderId }: FaultyNode): OnePartitionClients {
+    const { cluster: { bootstrapServers }, clients: { programs, directory } } = this;
+    const [source] = this.mainLoads;
+    return new OnePartitionClients({ programs, bootstrapServers, leaderId, source, directory });
+  }
+
+  private async runPeriod(
+    fault: ScheduledFault,
+    node: FaultyNode,
+    periodMs: number,
+    clients: OnePartitionClients | null,
+  ): Promise<AppliedFault> {
+    const startMs = Date.now();
+    const period = { startMs, endMs: startMs + periodMs };
+    const hadEffect = await this.apply(fault, node, periodMs / 2);
+    while (Date.now() < period.endMs) {
+      this.cluster.restartNodes();
+      await sleep(Math.min(POLL_INTERVAL_MS, period.endMs - Date.now()));
+    }
+    // The second half of the period gives these clients the time to complete their records.
+    const onePartition = clients?.dueIn({ startMs, endMs: startMs + periodMs / 2 }) ?? [];
+    const wait = await this.waitForRecovery(period, node);
+    for (const load of this.loads) {
+      load.requireRunning();
+      this.log(`  ${describeWrites(load, period)}`);
+    }
+    for (const { label, records } of onePartition) {
+      this.log(`  ${label}: longest delay ${Math.round(slowestOf(records).latencyMs)} ms`);
+    }
+    return { ...fault, period, wait, hadEffect, onePartition };
   }
 
   private async selectNode(role: Role): Promise<FaultyNode> {
@@ -137,7 +162,8 @@ export class FaultRun implements AsyncDisposable {
     const { network, nodes } = this.cluster;
     const peers = nodes.filter((each) => each !== node);
     const random = new SeededRandom(seed);
-    const details = await FAULTS[kind]({ node, peers, network, topics: TOPIC_NAMES, random });
+    const topics = namesOf(topicsOf(MAIN_WORKLOADS));
+    const details = await FAULTS[kind]({ node, peers, network, topics, random });
     if (details !== undefined) this.log(`  ${details}`);
     await sleep(durationMs);
     const isMissed = kind in NETWORK_FAULTS
@@ -154,17 +180,18 @@ export class FaultRun implements AsyncDisposable {
    */
   private async waitForRecovery(period: Period, node: FaultyNode): Promise<Period> {
     const check = async (): Promise<string | null> => {
-      const problem = await findProblem(this.cluster);
-      return problem ?? (this.hasPendingWrites(period) ? "writes are pending" : null);
+      const problem = await findProblem(this.cluster, TOPIC_NAMES);
+      const isPending = this.loads.some((load) => load.hasPendingWrites(period));
+      return problem ?? (isPending ? "writes are pending" : null);
     };
     const deadlineMs = period.endMs + RECOVERY_TOTAL_MS_MAX - this.waitedMs;
     const timeoutMs = (): number => Math.min(RECOVERY_MS_MAX, deadlineMs - Date.now());
-    let problem = await this.untilResolved(check, timeoutMs());
+    let problem = await this.cluster.untilResolved(check, timeoutMs());
     if (problem !== null && timeoutMs() > 0) {
       this.log(`  restarting node ${node.id}, because ${problem}`);
       this.forcedRestarts++;
       await node.kill();
-      problem = await this.untilResolved(check, timeoutMs());
+      problem = await this.cluster.untilResolved(check, timeoutMs());
     }
     const wait = { startMs: period.endMs, endMs: Date.now() };
     const seconds = Math.round((wait.endMs - wait.startMs) / 1000);
@@ -172,11 +199,6 @@ export class FaultRun implements AsyncDisposable {
     if (problem !== null) this.log(`  not recovered after a further ${seconds} s: ${problem}`);
     else if (seconds > 0) this.log(`  recovered after a further ${seconds} s`);
     return wait;
-  }
-
-  private hasPendingWrites(period: Period): boolean {
-    return this.loads.flatMap((load) => load.dueIn(period).flat())
-      .some(({ outcome }) => outcome === "pending");
   }
 
   /** The total time that the run has waited for recovery between periods. */

@@ -6,16 +6,19 @@ import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { type Host, NamespaceNetwork } from "../../tests/support/network/namespace_network.ts";
 import { HOST } from "../../tests/support/processes/ports.ts";
 import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { BrokerKind, Configs } from "../brokers/broker.ts";
 import { KAFKA } from "../results.ts";
-import { DAY_SECONDS } from "./fault_kinds.ts";
 import { CONTROLLER_PORT, FaultyNode, logDirectoryIn } from "./faulty_node.ts";
+import { createLog, type Log } from "./progress.ts";
 import { NODE_IDS } from "./topics.ts";
 
 const SUBNET_PREFIX = "10.79";
 const SUBNET_NUMBER_MAX = 254;
 const REQUEST_TIMEOUT_MS = 10_000;
 const RETRY_TIMEOUT_MS = 60_000;
+const STARTUP_MS_MAX = 180_000;
+export const POLL_INTERVAL_MS = 250;
 
 export interface ClusterSetup {
   readonly kind: BrokerKind;
@@ -23,8 +26,10 @@ export interface ClusterSetup {
   readonly directory: string;
   /** Receives the disk images. */
   readonly imageDirectory: string;
+  readonly diskBytes: number;
   readonly interposer: string;
-  readonly periodMs: number;
+  /** Additional configs of every node. */
+  readonly configs: Configs;
 }
 
 /** Connects this process to a new network, in the first subnet that no other cluster uses. */
@@ -43,15 +48,13 @@ async function createNetwork(): Promise<NamespaceNetwork> {
   throw new ProgramError(`all subnets of ${SUBNET_PREFIX}.0.0/16 are in use`);
 }
 
-/** Background work runs within each period, so that it meets every fault. */
-function clusterConfigs({ kind, periodMs }: ClusterSetup, hosts: readonly Host[]): Configs {
+function clusterConfigs({ kind, configs }: ClusterSetup, hosts: readonly Host[]): Configs {
   const voters = hosts.map(({ address }, i) => `${NODE_IDS[i]}@${address}:${CONTROLLER_PORT}`);
   const takhinConfigs = {
     "takhin.http.address": `${HOST}:0`,
     "takhin.registry.address": "",
     "takhin.proxy.address": "",
     "takhin.connect.address": "",
-    "takhin.log.scrub.interval.ms": `${Math.ceil(periodMs / 2)}`,
   };
   return {
     "cluster.id": randomUuid(systemRandom),
@@ -59,9 +62,7 @@ function clusterConfigs({ kind, periodMs }: ClusterSetup, hosts: readonly Host[]
     "controller.quorum.voters": voters.join(),
     "controller.listener.names": "CONTROLLER",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "log.retention.ms": `${7 * DAY_SECONDS * 1000}`,
-    "log.retention.check.interval.ms": `${Math.ceil(periodMs / 8)}`,
-    "leader.imbalance.check.interval.seconds": `${Math.ceil(periodMs / 8000)}`,
+    ...configs,
     ...kind.name === KAFKA ? {} : takhinConfigs,
   };
 }
@@ -70,6 +71,7 @@ export class FaultyCluster implements AsyncDisposable {
   private constructor(
     readonly network: NamespaceNetwork,
     readonly nodes: readonly FaultyNode[],
+    readonly log: Log,
     private readonly resources: AsyncDisposableStack,
   ) {}
 
@@ -94,11 +96,12 @@ export class FaultyCluster implements AsyncDisposable {
         host,
         directory: joinPath(setup.directory, `node-${id}`),
         image: joinPath(setup.imageDirectory, `${kind.name}-${id}.img`),
+        diskBytes: setup.diskBytes,
         interposer: setup.interposer,
       });
       nodes.push(resources.use(node));
     }
-    return new FaultyCluster(network, nodes, resources.move());
+    return new FaultyCluster(network, nodes, createLog(setup.kind.name), resources.move());
   }
 
   get bootstrapServers(): string {
@@ -106,12 +109,44 @@ export class FaultyCluster implements AsyncDisposable {
   }
 
   /** The caller must close the client. */
-  createClient(): ClusterClient {
+  createClient(requestTimeoutMs: number = REQUEST_TIMEOUT_MS): ClusterClient {
     return new ClusterClient({
       bootstrapServers: this.bootstrapServers,
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      requestTimeoutMs,
       retryTimeoutMs: RETRY_TIMEOUT_MS,
     });
+  }
+
+  /** Starts the nodes that are not running, as a service manager would. */
+  restartNodes(): void {
+    for (const node of this.nodes) {
+      if (node.hasExited) this.log(`  node ${node.id} has exited unexpectedly; restarting it`);
+      node.start();
+    }
+  }
+
+  /**
+   * Keeps the nodes running, and polls until `check` finds no problem. Returns the last problem
+   * after a timeout, or else null.
+   */
+  async untilResolved(
+    check: () => Promise<string | null>,
+    timeoutMs: number,
+  ): Promise<string | null> {
+    const deadlineMs = Date.now() + timeoutMs;
+    for (;;) {
+      this.restartNodes();
+      const problem = await check();
+      if (problem === null || Date.now() >= deadlineMs) return problem;
+      await sleep(POLL_INTERVAL_MS);
+    }
+  }
+
+  /** Like `untilResolved()`, but throws `ProgramError` after a timeout. */
+  async requireStartup(check: () => Promise<string | null>): Promise<void> {
+    const problem = await this.untilResolved(check, STARTUP_MS_MAX);
+    if (problem === null) return;
+    throw new ProgramError(`the cluster did not start within ${STARTUP_MS_MAX} ms: ${problem}`);
   }
 
   /** Undoes every fault except damage. It does not start nodes. */

@@ -8,22 +8,23 @@ import type { Host } from "../../tests/support/network/namespace_network.ts";
 import { mustRun } from "../../tests/support/processes/run.ts";
 import { RunningProgram } from "../../tests/support/processes/running_program.ts";
 import { PROJECT } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { BrokerKind } from "../brokers/broker.ts";
+import { type Cgroup, createCpuLimit } from "../brokers/cgroup.ts";
 import { withOutputFile } from "../programs.ts";
 
 /** Each node has a network namespace, so these ports are always free. */
 export const BROKER_PORT = 9092;
 export const CONTROLLER_PORT = 9093;
 
-const DISK_SIZE = "1G";
 const FILLER_CHUNK_BYTES = 1 << 20;
 /** The part of the free space that is filled by writing, because the node writes concurrently. */
 const FILLER_WRITTEN_BYTES = 8 << 20;
 
 /** Mounts a new ext4 file system on a loop device, which the kernel releases after the unmount. */
-async function mountExt4(image: string, directory: string): Promise<void> {
+async function mountExt4(image: string, bytes: number, directory: string): Promise<void> {
   await Deno.mkdir(directory, { recursive: true });
-  await mustRun(["mkfs.ext4", "-q", "-m", "0", image, DISK_SIZE]);
+  await mustRun(["mkfs.ext4", "-q", "-m", "0", image, `${Math.ceil(bytes / 1024)}k`]);
   await mustRun(["mount", "-o", "loop", image, directory]);
 }
 
@@ -44,6 +45,7 @@ export interface NodeSetup {
   readonly directory: string;
   /** The path of the disk image to create. */
   readonly image: string;
+  readonly diskBytes: number;
   /** The path that `compileInterposer` returned. */
   readonly interposer: string;
 }
@@ -60,6 +62,7 @@ export class FaultyNode implements AsyncDisposable {
   /** How often the process has exited without being killed. */
   exits = 0;
   private process: RunningProgram | null = null;
+  private cpuLimit: Cgroup | null = null;
   private readonly mountPoint: string;
   private readonly logDirectory: string;
   private readonly controlPath: string;
@@ -85,7 +88,7 @@ export class FaultyNode implements AsyncDisposable {
 
   /** Mounts and formats the node's disk. */
   static async create(setup: NodeSetup): Promise<FaultyNode> {
-    await mountExt4(setup.image, mountPointIn(setup.directory));
+    await mountExt4(setup.image, setup.diskBytes, mountPointIn(setup.directory));
     await using onFailure = new AsyncDisposableStack();
     const node = onFailure.use(new FaultyNode(setup));
     await setup.kind.prepare(setup.directory);
@@ -116,6 +119,25 @@ export class FaultyNode implements AsyncDisposable {
     };
     const options = { ...kind.spawnOptions, env };
     this.process = new RunningProgram(kind.name, withOutputFile(directory, command), options);
+    this.cpuLimit?.add(this.process.pid);
+  }
+
+  /** The limit includes child processes, and survives restarts. An existing limit stays unchanged. */
+  limitCpu(cores: number): void {
+    this.cpuLimit ??= createCpuLimit(cores);
+    if (this.process?.hasExited === false) this.cpuLimit.add(this.process.pid);
+  }
+
+  liftCpuLimit(): void {
+    this.cpuLimit?.[Symbol.dispose]();
+    this.cpuLimit = null;
+  }
+
+  /** Stops the broker's process, and resolves once it has resumed. */
+  async pause(durationMs: number): Promise<void> {
+    this.process?.signal("SIGSTOP");
+    await sleep(durationMs);
+    this.process?.signal("SIGCONT");
   }
 
   async kill(): Promise<void> {
@@ -174,6 +196,7 @@ export class FaultyNode implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.liftCpuLimit();
     await this.kill();
     removeEventListener("unload", this.release);
     this.release();

@@ -14,11 +14,22 @@ function writesIn(loads: readonly PacedLoad[], periods: readonly Period[]): Writ
   return loads.flatMap((load) => periods.flatMap((period) => load.dueIn(period).flat()));
 }
 
-function count(name: string, unit: string, value: number, rest?: Partial<Figure>): Reading {
+export function count(name: string, unit: string, value: number, rest?: Partial<Figure>): Reading {
   return { figure: { name, unit, digits: 0, ...rest }, value };
 }
 
-/** Returns the share of the faults' writes that succeeded within `boundMs`, for each type of topics. */
+/** Returns the share of the writes that succeeded within `boundMs`. */
+export function shareWithin(
+  name: string,
+  writes: readonly Write[],
+  boundMs: number,
+  target?: Target,
+): Reading {
+  const figure: Figure = { name, unit: "%", digits: 3, better: "higher", target };
+  return { figure, value: 100 * (1 - countLate(writes, boundMs) / writes.length) };
+}
+
+/** Returns the share of the faults' writes that succeeded within `boundMs`, for each producer. */
 function sharesWithin(
   boundMs: number,
   loads: readonly PacedLoad[],
@@ -27,16 +38,17 @@ function sharesWithin(
 ): Reading[] {
   return loads.map((load) => {
     const writes = writesIn([load], faults.map(({ period }) => period));
-    const name = `writes within ${boundMs / 1000} s${suffix}, ${load.type.label}`;
-    const figure: Figure = { name, unit: "%", digits: 3, better: "higher", target };
-    return { figure, value: 100 * (1 - countLate(writes, boundMs) / writes.length) };
+    const name = `writes within ${boundMs / 1000} s${suffix}, ${load.workload.label}`;
+    return shareWithin(name, writes, boundMs, target);
   });
 }
 
 /** The shares of timely writes. */
-export function availabilityFigures({ loads, applied }: FaultRun): Reading[] {
+export function availabilityFigures(run: FaultRun): Reading[] {
+  const { loads, mainLoads, defaultTimeoutLoads, applied } = run;
   const figures = [
-    ...sharesWithin(LATE_MS, loads, applied, { target: atLeast(AVAILABILITY_PERCENT_MIN) }),
+    ...sharesWithin(LATE_MS, mainLoads, applied, { target: atLeast(AVAILABILITY_PERCENT_MIN) }),
+    ...sharesWithin(LATE_MS, defaultTimeoutLoads, applied),
     ...sharesWithin(SLOW_MS, loads, applied),
   ];
   const others = applied.filter(({ kind }) => kind !== ISOLATION);
@@ -46,6 +58,18 @@ export function availabilityFigures({ loads, applied }: FaultRun): Reading[] {
   const withoutIsolation = [LATE_MS, SLOW_MS]
     .flatMap((boundMs) => sharesWithin(boundMs, loads, others, { suffix }));
   return [...figures, ...withoutIsolation];
+}
+
+/** The delays of the clients whose only leader was isolated from its peers. */
+export function onePartitionFigures({ applied }: FaultRun): Reading[] {
+  const all = applied.flatMap(({ onePartition }) => onePartition);
+  return [...Map.groupBy(all, ({ label }) => label)].flatMap(([label, clients]) => {
+    const records = clients.flatMap(({ records }) => records);
+    return [
+      count(`${label}: longest delay`, "ms", Math.round(slowestOf(records).latencyMs)),
+      shareWithin(`${label}: records within ${LATE_MS / 1000} s`, records, LATE_MS),
+    ];
+  });
 }
 
 /** The totals of the run, including those that show whether the other figures can be trusted. */
@@ -70,13 +94,13 @@ export function totalFigures(run: FaultRun, { lost, duplicated }: Losses): Readi
   ];
 }
 
-/** The slowest write and the late writes to all topics, for each kind of fault and role. */
-export function faultFigures({ loads, applied }: FaultRun): Reading[] {
+/** The slowest write and the late writes of the main producers, for each kind of fault and role. */
+export function faultFigures({ mainLoads, applied }: FaultRun): Reading[] {
   return Object.keys(FAULTS).flatMap((kind) =>
     ROLES.flatMap((role) => {
       const faults = applied.filter((fault) => fault.kind === kind && fault.role === role);
       if (faults.length === 0) return [];
-      const writes = writesIn(loads, faults.map(({ period }) => period));
+      const writes = writesIn(mainLoads, faults.map(({ period }) => period));
       return [
         count(`${kind}, ${role}: slowest write`, "ms", Math.round(slowestOf(writes).latencyMs)),
         count(`${kind}, ${role}: late writes`, "records", countLate(writes)),

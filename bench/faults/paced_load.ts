@@ -1,63 +1,66 @@
-/** Runs `paced_load.c`, and collects the outcomes of its writes. */
+/** Runs `paced_load.c` or `PacedLoad.java`, and collects the outcomes of its writes. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { RunningProgram } from "../../tests/support/processes/running_program.ts";
-import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import type { Configs } from "../brokers/broker.ts";
-import { compileWithRdkafka } from "../loads/rdkafka.ts";
-import type { TopicType } from "./topics.ts";
-import { INTERVAL_MS, type Period, type Write, WriteLog } from "./write_log.ts";
+import { namesOf, type Workload } from "./topics.ts";
+import { type Period, type Write, WriteLog } from "./write_log.ts";
 
-export const RECORD_BYTES = 1000;
+export const valueOf = (number: number, recordBytes: number): string =>
+  String(number).padEnd(recordBytes);
 
-export const valueOf = (number: number): string => String(number).padEnd(RECORD_BYTES);
-
-export interface LoadProgram {
-  /** The result of `compilePacedLoad`. */
-  readonly path: string;
-  /** Additional librdkafka configs. */
-  readonly configs: Configs;
+export interface LoadSetup {
+  /** The program for the workload's client. */
+  readonly command: readonly string[];
+  /** Additional configs of the client. */
+  readonly configs?: Configs;
+  readonly bootstrapServers: string;
+  readonly workload: Workload;
+  /** Receives a file with the client's log and the failed writes. */
+  readonly directory: string;
 }
 
-/** Builds the program in a directory, and returns its path. */
-export const compilePacedLoad = (directory: string): Promise<string> =>
-  compileWithRdkafka(joinPath(PROJECT, "bench/faults/paced_load.c"), { directory });
-
 /**
- * The producer for one type of topics. A broker responds to a connection's requests in order, so
- * with a shared producer, a write that waits for an fsync would delay the other type's writes.
+ * The producer for one workload. A broker responds to a connection's requests in order, so
+ * with a shared producer, a write that waits for an fsync would delay the other workloads' writes.
  */
 export class PacedLoad implements AsyncDisposable {
-  /** By topic name, in the order of the type's topics. */
+  /** By topic name, in the order of the workload's topics. */
   readonly logs = new Map<string, WriteLog>();
   private readonly process: RunningProgram;
+  readonly workload: Workload;
 
-  /** librdkafka's log and the failed writes are appended to `logPath`. */
-  constructor(
-    program: LoadProgram,
-    bootstrapServers: string,
-    readonly type: TopicType,
-    logPath: string,
-  ) {
-    const topics = type.topics.map(({ name }) => name);
-    const configs: Configs = {
+  constructor({ command, configs, bootstrapServers, workload, directory }: LoadSetup) {
+    this.workload = workload;
+    const allConfigs: Configs = {
       "bootstrap.servers": bootstrapServers,
       "enable.idempotence": "true",
       "acks": "all",
-      ...program.configs,
+      ...configs,
     };
-    const schedule = [`${RECORD_BYTES}`, `${INTERVAL_MS}`, ...topics];
-    const command = [program.path, ...schedule, "--", ...Object.entries(configs).flat()];
-    this.process = new RunningProgram("paced_load", command, {
+    const schedule = [`${workload.pace.recordBytes}`, `${this.intervalMs}`];
+    const args = [
+      ...schedule,
+      ...namesOf(workload.topics),
+      "--",
+      ...Object.entries(allConfigs).flat(),
+    ];
+    this.process = new RunningProgram("paced_load", [...command, ...args], {
       stdin: "piped",
-      logPath,
+      logPath: joinPath(directory, `${workload.label.replaceAll(/\W+/g, "-")}.log`),
       onLines: (lines) => lines.forEach((line) => this.handleLine(line)),
     });
+  }
+
+  private get intervalMs(): number {
+    return 1000 / this.workload.pace.recordsPerSecond;
   }
 
   private handleLine(line: string): void {
     const [event, ...fields] = line.split(" ");
     if (event === "started") {
-      for (const { name } of this.type.topics) this.logs.set(name, new WriteLog(Number(fields[0])));
+      for (const { name } of this.workload.topics) {
+        this.logs.set(name, new WriteLog(Number(fields[0]), this.intervalMs));
+      }
       return;
     }
     const [topic, number, latencyMs] = fields;
@@ -66,16 +69,25 @@ export class PacedLoad implements AsyncDisposable {
     this.logs.get(topic)!.complete(Number(number), outcome, Number(latencyMs));
   }
 
+  /** Waits until the schedule has started. Throws `ProgramError`. */
+  async untilStarted(): Promise<void> {
+    await this.process.waitForOutput(() => this.logs.size > 0 || undefined, "its start time");
+  }
+
   /** Waits until every topic has an acknowledged record. Throws `ProgramError`. */
   async untilWriting(): Promise<void> {
     const isWriting = (): boolean =>
-      this.type.topics.every(({ name }) => this.logs.get(name)?.acknowledgedNumbers().length);
+      this.workload.topics.every(({ name }) => this.logs.get(name)?.acknowledgedNumbers().length);
     await this.process.waitForOutput(() => isWriting() || undefined, "an acknowledgment per topic");
   }
 
   /** Returns the writes that were due in a period, for each topic. */
   dueIn(period: Period): Write[][] {
     return [...this.logs.values()].map((log) => log.dueIn(period));
+  }
+
+  hasPendingWrites(period: Period): boolean {
+    return this.dueIn(period).flat().some(({ outcome }) => outcome === "pending");
   }
 
   /** Throws `ProgramError` if the program has exited. */

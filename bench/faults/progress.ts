@@ -20,7 +20,7 @@ export function describeWrites(load: PacedLoad, period: Period): string {
   const slowest = byTopic.map(slowestOf).map(({ latencyMs, dueMs }) =>
     `${Math.round(latencyMs)} ms (due ${timeOf(dueMs)})`
   );
-  return `${load.type.label}: of ${writes.length} writes, ` +
+  return `${load.workload.label}: of ${writes.length} writes, ` +
     `${countLate(writes)} over ${LATE_MS / 1000} s, ` +
     `${countLate(writes, SLOW_MS)} over ${SLOW_MS / 1000} s` +
     (unacknowledged === 0 ? "" : `, ${unacknowledged} unacknowledged`) +

@@ -37,7 +37,11 @@ class TopicReader {
   problem: string | null = null;
   private position = 0;
 
-  constructor(private readonly client: ClusterClient, private readonly topic: string) {}
+  constructor(
+    private readonly client: ClusterClient,
+    private readonly topic: string,
+    private readonly recordBytes: number,
+  ) {}
 
   /** Stops early, and sets `problem`, if the partition stays unavailable. */
   async readAll(): Promise<void> {
@@ -91,7 +95,7 @@ class TopicReader {
 
   private add(offset: number, value: string): void {
     const number = parseInt(value);
-    if (value !== valueOf(number)) return;
+    if (value !== valueOf(number, this.recordBytes)) return;
     this.offsets.set(number, (this.offsets.get(number) ?? new Set<number>()).add(offset));
   }
 
@@ -128,9 +132,10 @@ class TopicReader {
 export async function readBack(
   client: ClusterClient,
   topic: string,
+  recordBytes: number,
   acknowledged: readonly number[],
 ): Promise<ReadBack> {
-  const reader = new TopicReader(client, topic);
+  const reader = new TopicReader(client, topic, recordBytes);
   await reader.readAll();
   const { offsets, problem } = reader;
   return {

@@ -25,22 +25,26 @@ export async function requireIdenticalReplicas({ nodes }: FaultyCluster): Promis
   }
 }
 
-/** Consumes every topic, and compares its records with the acknowledged writes. */
+/** Consumes the topics of the long-running producers, and compares their records with the acknowledged writes. */
 export async function countLosses(run: FaultRun): Promise<Losses> {
   using client = run.cluster.createClient();
   // Reading a corrupt segment can make a node exit.
-  const timer = setInterval(() => run.restartNodes(), RESTART_INTERVAL_MS);
+  const timer = setInterval(() => run.cluster.restartNodes(), RESTART_INTERVAL_MS);
   try {
     const total = { lost: 0, duplicated: 0 };
-    for (const [topic, log] of run.loads.flatMap(({ logs }) => [...logs])) {
+    const topics = run.loads.flatMap(({ logs, workload }) =>
+      Array.from(logs, ([topic, log]) => ({ topic, log, ...workload.pace }))
+    );
+    for (const { topic, log, recordBytes } of topics) {
       const { lost, duplicated, problem } = await readBack(
         client,
         topic,
+        recordBytes,
         log.acknowledgedNumbers(),
       );
-      if (problem !== null) run.log(`failed to read ${topic} at ${problem}`);
+      if (problem !== null) run.cluster.log(`failed to read ${topic} at ${problem}`);
       if (lost + duplicated > 0) {
-        run.log(`${topic}: ${lost} records lost, ${duplicated} duplicated`);
+        run.cluster.log(`${topic}: ${lost} records lost, ${duplicated} duplicated`);
       }
       total.lost += lost;
       total.duplicated += duplicated;

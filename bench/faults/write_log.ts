@@ -1,8 +1,5 @@
 /** The outcomes of the writes to one topic, which are due on a fixed schedule. */
 
-export const RECORDS_PER_SECOND = 25;
-export const INTERVAL_MS = 1000 / RECORDS_PER_SECOND;
-
 /** A write is late if it is not acknowledged within this time. */
 export const LATE_MS = 5000;
 /** A stricter bound, which reveals the outages that `LATE_MS` hides. */
@@ -27,20 +24,31 @@ export class WriteLog {
   private readonly completed = new Map<number, Write>();
 
   /** Record 0 is due at the Unix time `startMs`. */
-  constructor(private readonly startMs: number) {}
+  constructor(private readonly startMs: number, private readonly intervalMs: number) {}
+
+  /** Returns a log with the same schedule, for a consumer of the records. */
+  withoutOutcomes(): WriteLog {
+    return new WriteLog(this.startMs, this.intervalMs);
+  }
 
   private dueMsOf(number: number): number {
-    return this.startMs + number * INTERVAL_MS;
+    return this.startMs + number * this.intervalMs;
   }
 
   complete(number: number, outcome: "acknowledged" | "failed", latencyMs: number): void {
     this.completed.set(number, { dueMs: this.dueMsOf(number), latencyMs, outcome });
   }
 
+  /** Completes a record now, unless it has an outcome already. */
+  acknowledge(number: number): void {
+    if (this.completed.has(number)) return;
+    this.complete(number, "acknowledged", Date.now() - this.dueMsOf(number));
+  }
+
   /** Returns every write that was due in a period, even if the producer never reported it. */
   dueIn({ startMs, endMs }: Period, nowMs: number = Date.now()): Write[] {
     const writes: Write[] = [];
-    const first = Math.max(0, Math.ceil((startMs - this.startMs) / INTERVAL_MS));
+    const first = Math.max(0, Math.ceil((startMs - this.startMs) / this.intervalMs));
     for (let number = first; this.dueMsOf(number) < endMs; number++) {
       const dueMs = this.dueMsOf(number);
       const pending: Write = { dueMs, latencyMs: nowMs - dueMs, outcome: "pending" };

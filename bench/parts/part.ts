@@ -26,9 +26,10 @@ export interface PartContext {
   readonly soakMinutes: number;
   readonly overloadMinutes: number;
   readonly faultMinutes: number;
-  /** Set if the `faults` part runs its clusters at the same time. */
+  readonly failoverPartitions: number;
+  /** Set if `faults` and `failover` run their clusters at the same time. */
   readonly concurrent: boolean;
-  /** Additional librdkafka configs for the producers of the `faults` part. */
+  /** Additional librdkafka configs for the main producers of the `faults` part. */
   readonly producerConfigs: Configs;
   /** Returns warmed-up brokers that consecutive parts share. Parts must delete their topics. */
   readonly warmBrokers: () => Promise<readonly Broker[]>;
