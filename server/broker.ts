@@ -312,6 +312,7 @@ export class Broker {
           this.metadata.raft.leaderAndEpoch.leaderId,
           BrokerHeartbeat,
         ),
+      lastResponseMs: (id) => this.peers.lastResponseMs(id),
       peerProblems: () => this.peers.problems(),
       coordinators: this.coordinators,
       monitoring: this.monitoring,
@@ -456,10 +457,9 @@ export class Broker {
     }
     lifecycle.requireRegistered(loader.image);
     this.replicas.start(loader.image);
-    loader.onImage((image, changes, before) => {
+    loader.onImage((image, changes) => {
       // An exception in an image listener makes the node exit.
       lifecycle.requireRegistered(image);
-      if (changes.brokers) this.services.fencedBrokers.onImage(image, before);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
       this.tiering?.onImage(changes);

@@ -177,6 +177,12 @@ export class NodePeers implements BrokerLinks {
     return this.monitor?.unresponsiveBrokers().filter((id) => isActive(image, id)) ?? [];
   }
 
+  /** Returns when a broker last responded, on the monotonic clock. Even an idle one is probed every few seconds. */
+  lastResponseMs(brokerId: number): number {
+    if (brokerId === this.options.nodeId) return this.options.environment.clock.monotonic();
+    return this.monitor?.brokerHealth(brokerId)?.lastResponseMs ?? -Infinity;
+  }
+
   roundTripMs(brokerId: number): number {
     return this.monitor?.brokerHealth(brokerId)?.roundTripMs ?? 0;
   }

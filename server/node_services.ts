@@ -64,6 +64,7 @@ export interface NodeComponents {
   readonly control: NodeControl;
   readonly controllerVersions: () => ReadonlyMap<number, number> | null;
   readonly brokers: Pick<PeerConnections, "request">;
+  readonly lastResponseMs: (brokerId: number) => number;
   readonly peerProblems: Services["peerProblems"];
   readonly monitoring: Pick<Monitoring, "counts" | "problems">;
   readonly coordinators: NodeCoordinators;
@@ -84,6 +85,16 @@ function createValidatedTopics(parts: NodeComponents, batchPool: BatchPool): Val
   const validatedTopics = new ValidatedTopics({ config, clock, scheduler, batchPool, open });
   parts.metadata.loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   return validatedTopics;
+}
+
+function createFencedBrokers(parts: NodeComponents): FencedBrokers {
+  const { config, lastResponseMs, environment: { clock } } = parts;
+  const sessionMs = () => config.number("broker.session.timeout.ms");
+  const fencedBrokers = new FencedBrokers({ clock, sessionMs, lastResponseMs });
+  parts.metadata.loader.onImage((image, changes, before) => {
+    if (changes.brokers) fencedBrokers.onImage(image, before);
+  });
+  return fencedBrokers;
 }
 
 export function nodeServices(parts: NodeComponents): NodeServices {
@@ -108,7 +119,7 @@ export function nodeServices(parts: NodeComponents): NodeServices {
     get image() {
       return loader.image;
     },
-    fencedBrokers: new FencedBrokers(clock, () => config.number("broker.session.timeout.ms")),
+    fencedBrokers: createFencedBrokers(parts),
     replicas,
     diskPressure: parts.diskPressure,
     logs,

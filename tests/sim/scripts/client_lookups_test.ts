@@ -11,8 +11,8 @@ import { CONTROLLER_PORT, NODE_IDS } from "../core/machine.ts";
 
 const SESSION_MS = 9_000;
 
-/** Covers the polling of a condition, and the latency of a request. */
-const MARGIN_MS = 500;
+/** Covers the interval between two fetches, and the latency of a request. */
+const MARGIN_MS = 1_000;
 
 const PAUSE_MS = 2_500;
 
@@ -43,11 +43,12 @@ for (const [name, inject] of Object.entries(FAILURES)) {
   Deno.test(`Metadata lists a broker that ${name} for the session timeout`, () =>
     ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
       await cluster.createTopic("t");
+      await cluster.sim.sleep(MARGIN_MS);
       inject(cluster);
-      await untilFenced(cluster);
       await cluster.sim.sleep(SESSION_MS - MARGIN_MS);
       assertEquals(await listedBy(cluster, OBSERVER), NODE_IDS);
       await cluster.sim.sleep(MARGIN_MS);
+      await untilFenced(cluster);
       assertEquals(await listedBy(cluster, OBSERVER), OTHERS);
     }));
 }
@@ -55,7 +56,8 @@ for (const [name, inject] of Object.entries(FAILURES)) {
 Deno.test("a fenced broker that Metadata lists has no role, and is hidden from Takhin's clients", () =>
   ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
     await cluster.createTopic("t");
-    cluster.isolateFromPeers(FAILED);
+    await cluster.produce("t", ["a"]);
+    cluster.node(FAILED).crash("killed");
     await untilFenced(cluster);
     using client = await cluster.connect(OBSERVER);
     const { controllerId, topics } = await client.request(Metadata, 12, { topics: null });
@@ -91,6 +93,8 @@ const DEPARTURES: Record<string, (cluster: ScriptedCluster) => Promise<void>> = 
 for (const [name, leave] of Object.entries(DEPARTURES)) {
   Deno.test(`Metadata immediately omits a broker that ${name}`, () =>
     ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+      const peers = cluster.node(OBSERVER).broker!["peers"];
+      await cluster.until("it has responded", () => peers.lastResponseMs(FAILED) > -Infinity);
       await leave(cluster);
       await untilFenced(cluster);
       assertEquals(await listedBy(cluster, OBSERVER), OTHERS);
