@@ -2,11 +2,14 @@
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { ConnectionOptions } from "../../sdk/connection.d.ts";
 import { clientFactory } from "../../sdk/runtime/clients.ts";
+import { electionsBetween, readLeaderEpochs } from "../support/client/leader_epochs.ts";
 import { basic } from "../support/credentials.ts";
 import { forMachine, guideBlocks, type GuideReader } from "../support/guides/security_guide.ts";
-import { NodeProcess } from "../support/processes/node_process.ts";
+import { type LogLine, NodeProcess } from "../support/processes/node_process.ts";
 import { freePort } from "../support/processes/ports.ts";
 import { TAKHIN_READY } from "../support/processes/takhin.ts";
+import { type Failovers, isEarlyFailover } from "./failovers.ts";
+import { workersOf } from "./workers.ts";
 
 const SECTION = "Secure three nodes";
 export const PASSWORD = "change-me";
@@ -46,21 +49,13 @@ auto.create.topics.enable=false
 takhin.audit.topic=_audit
 `;
 
-/** A failover restarts Connect workers, so a heap snapshot or a busy machine must not cause one. */
-const NO_FAILOVER = `
-broker.session.timeout.ms=180000
-controller.quorum.fetch.timeout.ms=30000
-controller.quorum.request.timeout.ms=30000
-auto.leader.rebalance.enable=false
-takhin.slow.broker.demotion.enable=false
-`;
-
 export type HttpCall = <T>(method: string, path: string, body?: unknown) => Promise<T>;
 
 export class SoakCluster implements Disposable {
   private readonly httpPorts = [freePort(), freePort(), freePort()];
   private readonly clients = new Map<string, ClusterClient>();
   private ca = "";
+  private startupLines = new Set<LogLine>();
 
   constructor(private readonly reader: GuideReader) {}
 
@@ -80,7 +75,7 @@ export class SoakCluster implements Disposable {
     await Deno.mkdir(this.path("files"));
     const [file] = await guideBlocks(SECTION, "2. Start the nodes");
     for (const id of [1, 2, 3]) {
-      await reader.follow([forMachine(file + SHORT_LIVED + NO_FAILOVER, id)], id);
+      await reader.follow([forMachine(file + SHORT_LIVED, id)], id);
       reader.nodes.push(NodeProcess.launch({
         dataDirectory: this.path(`node-${id}`),
         cwd: this.path(),
@@ -95,6 +90,7 @@ export class SoakCluster implements Disposable {
       }));
     }
     await Promise.all(this.nodes.map((node) => node.logged(TAKHIN_READY)));
+    this.startupLines = new Set(this.nodes.flatMap(({ log }) => log));
   }
 
   /** The cycle selects the bootstrap server and a new client ID. */
@@ -127,6 +123,23 @@ export class SoakCluster implements Disposable {
       return isJson ? JSON.parse(text) : text;
     };
     return Object.assign(call, { [Symbol.dispose]: () => client.close() });
+  }
+
+  /** Returns the early failovers since the start, and the elections since the nodes were ready. */
+  async failovers(): Promise<Failovers> {
+    const elections = electionsBetween(
+      new Map(),
+      await readLeaderEpochs(this.longLivedClient("admin")),
+    );
+    const lines = this.nodes.flatMap(({ log }) => log);
+    const count = (name: string) => elections.set(name, (elections.get(name) ?? 0) + 1);
+    for (const { message } of lines.filter((line) => !this.startupLines.has(line))) {
+      if (message === "elected leader of the metadata quorum") count("the active controller");
+    }
+    for (const { connector, hasMoved } of this.nodes.flatMap(({ log }) => workersOf(log))) {
+      if (hasMoved) count(`the ${connector} connector`);
+    }
+    return { earlyFailovers: lines.filter(isEarlyFailover), elections };
   }
 
   /** Closes the long-lived clients. The reader stops the nodes. */

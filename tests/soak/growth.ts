@@ -3,6 +3,9 @@
 /** The first quarter is the warm-up. */
 const QUARTERS = 4;
 
+/** A process that lived for a smaller share of the run was still warming up. */
+const LIFETIME_SHARE_MIN = 1 / 4;
+
 /** The share of the allowance by which each floor must exceed the previous one. */
 const STEP_SHARE = 1 / 4;
 
@@ -10,6 +13,11 @@ export interface Growth {
   /** The minimum of each quarter after the warm-up. Work in progress and pending cleanups only add to it. */
   readonly floors: readonly number[];
   readonly keepsGrowing: boolean;
+}
+
+/** Whether a series is long enough for a verdict. A Connect worker that has moved leaves shorter ones. */
+export function isConclusive(sampleCount: number, runSampleCount: number): boolean {
+  return sampleCount >= Math.max(QUARTERS, runSampleCount * LIFETIME_SHARE_MIN);
 }
 
 /**

@@ -1,11 +1,12 @@
-/** Churns three secured nodes, and fails if a process or an internal topic keeps growing. */
+/** Churns three secured nodes, and fails if anything keeps growing, or a healthy node is failed over. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { assert } from "../../lib/testing/assert.ts";
 import { GuideReader } from "../support/guides/security_guide.ts";
 import { sleep } from "../support/sleep.ts";
 import { SoakCluster } from "./cluster.ts";
-import { growthOf } from "./growth.ts";
+import { isEarlyFailover, problemsOf } from "./failovers.ts";
+import { growthOf, isConclusive } from "./growth.ts";
 import { Load } from "./load.ts";
 import { ALLOWANCES, type Measure, probeEnvironment, type Sample, Sampler } from "./sampler.ts";
 import { prepare, WORKLOADS } from "./workloads.ts";
@@ -54,10 +55,14 @@ async function collect(sampler: Sampler, loads: readonly Load[]): Promise<Sample
 function reportGrowth(samples: readonly Sample[]): string[] {
   const problems: string[] = [];
   console.log("The minimum in the second, third and last quarter:");
-  for (const [subject, measures] of Object.entries(samples.at(-1)!)) {
-    for (const measure of Object.keys(measures) as Measure[]) {
-      // An internal topic is created on first use.
-      const series = samples.map((sample) => sample[subject]?.[measure] ?? 0);
+  const bySubject = Map.groupBy(samples.flatMap(Object.entries), ([subject]) => subject);
+  for (const [subject, entries] of bySubject) {
+    if (!isConclusive(entries.length, samples.length)) {
+      console.log(`${subject} has only ${entries.length} samples`);
+      continue;
+    }
+    for (const measure of Object.keys(entries[0][1]) as Measure[]) {
+      const series = entries.map(([, measures]) => measures[measure]);
       const { floors, keepsGrowing } = growthOf(series, ALLOWANCES[measure]);
       const name = `${subject} ${measure}`;
       console.log(name.padEnd(48) + floors.map((floor) => String(floor).padStart(12)).join(""));
@@ -65,6 +70,18 @@ function reportGrowth(samples: readonly Sample[]): string[] {
     }
   }
   return problems;
+}
+
+/** Prints the elections, and returns the failovers that should not have happened. */
+async function reportFailovers(cluster: SoakCluster, sampler: Sampler): Promise<string[]> {
+  const failovers = await cluster.failovers();
+  console.log(`Elections: ${JSON.stringify(Object.fromEntries(failovers.elections))}`);
+  console.log(`The longest pause of a broker by the probe: ${sampler.longestPauseMs} ms`);
+  const problems = problemsOf(failovers);
+  if (!options.snapshots) return problems;
+  // A heap snapshot pauses its process for seconds, so it is an injected fault.
+  for (const problem of problems) console.log(`Expected with --snapshots: ${problem}`);
+  return [];
 }
 
 async function soak(): Promise<string[]> {
@@ -77,6 +94,11 @@ async function soak(): Promise<string[]> {
   for (const node of cluster.nodes) {
     stack.defer(() => void (node.stderrSoFar && console.error(node.stderrSoFar)));
   }
+  // A failover may be the reason why a workload or a sample fails the run early.
+  stack.defer(() => {
+    const lines = cluster.nodes.flatMap(({ log }) => log.filter(isEarlyFailover));
+    for (const line of lines) console.log(JSON.stringify(line));
+  });
   await prepare(cluster);
   const sampler = await Sampler.create(cluster, output);
   const loads = workloads.map((name) => {
@@ -85,7 +107,8 @@ async function soak(): Promise<string[]> {
     void load.run(periodMs / Number(options.speed), (cycle) => run(cluster, cycle));
     return load;
   });
-  return reportGrowth(await collect(sampler, loads));
+  const samples = await collect(sampler, loads);
+  return [...reportGrowth(samples), ...await reportFailovers(cluster, sampler)];
 }
 
 assert(Number(options.minutes) >= 1, `--minutes must be at least 1, but is ${options.minutes}`);

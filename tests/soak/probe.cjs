@@ -12,15 +12,17 @@ function respond() {
   const path = `${SOAK_PROBES}/${Deno.pid}`;
   const { snapshot, leakBytes } = JSON.parse(Deno.readTextFileSync(`${path}.request`));
   if (leakBytes > 0) (globalThis.plantedLeak ??= []).push(new Array(leakBytes / 8).fill(0.5));
+  const startMs = performance.now();
   // The second collection waits until the buffers that the first one found are freed.
   globalThis.gc();
   globalThis.gc();
+  const pauseMs = Math.round(performance.now() - startMs);
   // V8 optimizes rarely called functions for hours. Their code and its metadata are in these spaces.
   const heapBytes = v8.getHeapSpaceStatistics()
     .filter((space) => !/code|trusted/.test(space.space_name))
     .reduce((total, space) => total + space.space_used_size, 0);
   const { external: externalBytes, rss: residentBytes } = Deno.memoryUsage();
-  const usage = { heapBytes, externalBytes, residentBytes };
+  const usage = { heapBytes, externalBytes, residentBytes, pauseMs };
   Deno.writeTextFileSync(`${path}.partial`, JSON.stringify(usage));
   if (snapshot) v8.writeHeapSnapshot(`${SOAK_PROBES}/${snapshot}.heapsnapshot`);
   Deno.renameSync(`${path}.partial`, `${path}.json`);

@@ -4,9 +4,17 @@ import { fileURLToPath } from "node:url";
 import { readProcFile } from "../../lib/os/proc_file.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { until } from "../../lib/testing/wait.ts";
-import { childrenOf } from "../support/processes/node_process.ts";
+import { childrenOf, type NodeProcess } from "../support/processes/node_process.ts";
 import { outputOf } from "../support/processes/run.ts";
+import { sleep } from "../support/sleep.ts";
 import type { SoakCluster } from "./cluster.ts";
+import { type Worker, workersOf } from "./workers.ts";
+
+/** The bit of SIGURG in a signal mask of Linux. */
+const SIGURG_MASK = 1n << 22n;
+
+/** The time for a line that a node has logged to arrive. */
+const LOG_DELAY_MS = 1_000;
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -53,12 +61,14 @@ async function countDescriptors(pid: number): Promise<number> {
   return listing.trim().split("\n").length;
 }
 
-function roleOf(pid: number): string {
-  const command = commandOf(pid);
-  assert(command !== null, `process ${pid} exited before the first sample`);
-  if (command.includes("--connect-worker")) return `worker-${pid}`;
-  return command.includes("--service-process") ? "services" : "broker";
+/** A process that is still starting would ignore the probe's signal. */
+function hasLoadedProbe(pid: number): boolean {
+  const caught = /^SigCgt:\s*(\w+)$/m.exec(readProcFile(`/proc/${pid}/status`) ?? "")?.[1] ?? "0";
+  return (BigInt(`0x${caught}`) & SIGURG_MASK) !== 0n;
 }
+
+const hasMoved = (node: NodeProcess, { pid }: Worker): boolean =>
+  workersOf(node.log).some((worker) => worker.pid === pid && worker.hasMoved);
 
 /** Sums each internal topic, including the metadata log and its snapshots. Other entries are only counted. */
 function measureLogs(node: string, directory: string): Sample {
@@ -78,45 +88,76 @@ function measureLogs(node: string, directory: string): Sample {
 }
 
 export class Sampler {
+  /** The longest time for which a garbage collection of the probe has blocked a broker. */
+  longestPauseMs = 0;
+
   private constructor(
     private readonly cluster: SoakCluster,
     private readonly directory: string,
     private readonly pids: ReadonlyMap<string, number>,
   ) {}
 
-  /** Follows the processes that run now. Later ones are only counted. */
+  /** Follows the brokers, their service processes, and the workers of the permanent connectors. */
   static async create(cluster: SoakCluster, directory: string): Promise<Sampler> {
     const pids = new Map<string, number>();
     for (const [i, node] of cluster.nodes.entries()) {
-      for (const pid of [node.pid, ...await childrenOf(node.pid)]) {
-        pids.set(`node-${i + 1} ${roleOf(pid)}`, pid);
-      }
+      const services = (await childrenOf(node.pid))
+        .filter((pid) => commandOf(pid)?.includes("--service-process"));
+      assertEquals(services.length, 1, `node ${i + 1} must have one service process`);
+      pids.set(`node-${i + 1} broker`, node.pid).set(`node-${i + 1} services`, services[0]);
     }
-    const expected = "3 brokers, 3 service processes and 2 Connect workers";
-    assertEquals(pids.size, 8, `expected ${expected}, but found ${[...pids.keys()]}`);
     return new Sampler(cluster, directory, pids);
   }
 
-  /** Throws if a process has exited, because its replacement would hide a leak. */
+  /** Throws if a process has crashed, because its replacement would hide a leak. */
   async sample(request: ProbeRequest): Promise<Sample> {
     const sample: Sample = {};
     for (const [name, pid] of this.pids) sample[name] = await this.probe(name, pid, request);
-    for (const [i, { pid }] of this.cluster.nodes.entries()) {
-      const node = `node-${i + 1}`;
-      sample[node] = { processes: 1 + (await childrenOf(pid)).length };
-      Object.assign(sample, measureLogs(node, this.cluster.path(node)));
+    let processes = 0;
+    for (const [i, node] of this.cluster.nodes.entries()) {
+      const name = `node-${i + 1}`;
+      Object.assign(sample, await this.probeWorkers(node, request));
+      Object.assign(sample, measureLogs(name, this.cluster.path(name)));
+      processes += 1 + (await childrenOf(node.pid)).length;
+    }
+    // Workers move between nodes, so only the total is steady.
+    sample.cluster = { processes };
+    return sample;
+  }
+
+  /** Each process has a separate series, so that the successor of a moved worker hides no growth. */
+  private async probeWorkers(node: NodeProcess, request: ProbeRequest): Promise<Sample> {
+    const sample: Sample = {};
+    for (const worker of workersOf(node.log)) {
+      const { connector, pid } = worker;
+      const isStarting = commandOf(pid) !== null && !hasLoadedProbe(pid);
+      if (worker.hasMoved || isStarting) continue;
+      const name = `${connector} worker-${pid}`;
+      try {
+        sample[name] = await this.probe(name, pid, request);
+      } catch (error) {
+        // The node logs a move before it ends the worker, but that line may not have been read yet.
+        await sleep(LOG_DELAY_MS);
+        if (!hasMoved(node, worker)) throw error;
+      }
     }
     return sample;
   }
 
   private async probe(name: string, pid: number, request: ProbeRequest): Promise<Sample[string]> {
-    assert(commandOf(pid) !== null, `${name} (PID ${pid}) exited or was restarted`);
+    const requireRunning = () =>
+      assert(commandOf(pid) !== null, `${name} (PID ${pid}) exited or was restarted`);
+    requireRunning();
     const path = `${this.directory}/${pid}`;
     const snapshot = request.snapshot && `${name.replace(" ", "-")}-${request.snapshot}`;
     await Deno.writeTextFile(`${path}.request`, JSON.stringify({ ...request, snapshot }));
     Deno.kill(pid, "SIGURG");
-    await until(() => existsSync(`${path}.json`), `the memory usage of ${name}`);
-    const usage: Sample[string] = JSON.parse(await Deno.readTextFile(`${path}.json`));
+    await until(() => {
+      requireRunning();
+      return existsSync(`${path}.json`);
+    }, `the memory usage of ${name}`);
+    const { pauseMs, ...usage } = JSON.parse(await Deno.readTextFile(`${path}.json`));
+    if (name.endsWith("broker")) this.longestPauseMs = Math.max(this.longestPauseMs, pauseMs);
     for (const suffix of ["request", "json"]) await Deno.remove(`${path}.${suffix}`);
     return { ...usage, descriptors: await countDescriptors(pid) };
   }

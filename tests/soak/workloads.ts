@@ -30,8 +30,8 @@ export async function prepare(cluster: SoakCluster): Promise<void> {
   const acls = (["TOPIC", "GROUP", "TRANSACTIONAL_ID"] as const).map((type) =>
     createAcl("", { type, name: "app-", pattern: "PREFIXED", user: "app", operation: "ALL" })
   );
-  await createAcls(client, acls);
-  await setPassword(client, "app", PASSWORD);
+  await client.withRetries(() => createAcls(client, acls));
+  await client.withRetries(() => setPassword(client, "app", PASSWORD));
   await using admin = new Admin(cluster.connection(0, "admin"));
   for (const topic of [EVENTS, LINES]) await admin.createTopic(topic, { partitions: 3 });
   const input = cluster.path("files/input");
