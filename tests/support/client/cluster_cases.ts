@@ -1,13 +1,13 @@
-/** What applications need from the libraries on three brokers: even use of workers, and harmless quotas. */
+/** What applications need from the libraries on three brokers: even use of workers, harmless quotas, and failover. */
 import { isRetriableError } from "../../../client/cluster.ts";
 import { ShareConsumer } from "../../../client/share/share_consumer.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { until } from "../../../lib/testing/wait.ts";
 import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
 import { Admin, Consumer, Producer } from "../../../sdk/client/mod.ts";
 import type { ConnectionOptions } from "../../../sdk/connection.d.ts";
 import type { Job, QueueOptions, SetupOptions, Worker } from "../../../sdk/queue/api.d.ts";
-import { Queue, RejectError } from "../../../sdk/queue/mod.ts";
+import { AcknowledgementError, LockLostError, Queue, RejectError } from "../../../sdk/queue/mod.ts";
 import { clientFactory } from "../../../sdk/runtime/clients.ts";
 import { codec, topic, Topology } from "../../../sdk/streams/mod.ts";
 import { sleep } from "../sleep.ts";
@@ -17,6 +17,9 @@ export interface Site {
   /** The name of the case's topic, group and client ID. */
   readonly name: string;
   connection(quotas?: Quotas): Promise<ConnectionOptions>;
+  /** Whether a leader that the case may use has changed since its start. A busy machine can cause that. */
+  hasFailedOver(): Promise<boolean>;
+  killLeader(topic: string, partition: number): Promise<void>;
 }
 
 const PARTITIONS = 3;
@@ -29,28 +32,33 @@ const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
 /** The deadline of calls in the cases that do not test the default one. */
 const CALL_TIMEOUT_MS = 120_000;
 
-/** A worker reports retriable errors after three seconds, which a new topic or coordinator can take on a slow machine. */
-function isSlowStart(error: Error): boolean {
-  return isRetriableError(error) && codeOf(error) !== ErrorCode.THROTTLING_QUOTA_EXCEEDED;
+/** Whether the manual lists a failover as a cause of the error. */
+function isFailoverError(error: Error): boolean {
+  const cause = error instanceof LockLostError || error instanceof AcknowledgementError
+    ? error.cause
+    : null;
+  if (codeOf(cause ?? error) === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return false;
+  return cause !== null || isRetriableError(error);
 }
 
 /** A queue whose workers record their runs and errors. */
 class Jobs implements AsyncDisposable {
   readonly runs: Job<string>[] = [];
-  readonly errors: string[] = [];
+  readonly errors: Error[] = [];
   readonly queue: Queue<string>;
-  completed = 0;
+  /** The IDs of the jobs whose completion is confirmed, or reported as uncertain. */
+  readonly finished = new Set<string>();
   private readonly end = Promise.withResolvers<void>();
   readonly untilEnd = this.end.promise;
 
-  constructor(name: string, options: QueueOptions<string>) {
-    this.queue = new Queue<string>(name, options);
+  constructor(private readonly site: Site, options: QueueOptions<string>) {
+    this.queue = new Queue<string>(site.name, options);
   }
 
   /** With quotas, the queue has the default deadlines, because only those exclude throttle time. */
   static async create(site: Site, quotas?: Quotas, setup: SetupOptions = {}): Promise<Jobs> {
     const timeoutMs = quotas === undefined ? CALL_TIMEOUT_MS : undefined;
-    const jobs = new Jobs(site.name, { ...await site.connection(quotas), timeoutMs });
+    const jobs = new Jobs(site, { ...await site.connection(quotas), timeoutMs });
     await jobs.queue.setup({ partitions: PARTITIONS, ...setup });
     return jobs;
   }
@@ -62,9 +70,11 @@ class Jobs implements AsyncDisposable {
       return handle();
     }, {
       concurrency,
-      onCompleted: () => this.completed++,
+      onCompleted: ({ id }) => void this.finished.add(id),
       onError: (error, job) => {
-        if (job !== undefined || !isSlowStart(error)) this.errors.push(error.message);
+        this.errors.push(error);
+        const isUncertain = error instanceof AcknowledgementError && error.outcome === "unknown";
+        if (isUncertain) this.finished.add(job!.id);
       },
     });
   }
@@ -75,16 +85,33 @@ class Jobs implements AsyncDisposable {
     assertEquals(added.map(({ partition }) => partition), partitions);
   }
 
-  async assertEachRunsOnce(count: number): Promise<void> {
-    await until(() => this.runs.length >= count, `${count} jobs of ${this.queue.topic} to start`);
+  endLongJobs(): void {
     this.end.resolve();
-    await until(() => this.completed >= count, `${count} jobs of ${this.queue.topic} to complete`);
-    assertEquals(this.errors, []);
-    assertEquals(this.runs.map(({ deliveryCount }) => deliveryCount), range(count).fill(1));
+  }
+
+  /** Requires that each job runs once, without errors. After a failover, each must run at least once. */
+  async assertEachRunsOnce(count: number): Promise<void> {
+    const { queue, runs, finished } = this;
+    await until(() => runs.length >= count, `${count} jobs of ${queue.topic} to start`);
+    this.endLongJobs();
+    await until(() => finished.size >= count, `${count} jobs of ${queue.topic} to complete`);
+    const errors = [...this.errors];
+    const deliveryCounts = runs.map(({ deliveryCount }) => deliveryCount);
+    if (await this.site.hasFailedOver()) return await this.assertNoneIsLost(count);
+    assertEquals(errors.map(String), []);
+    assertEquals(deliveryCounts, range(count).fill(1));
+  }
+
+  private async assertNoneIsLost(count: number): Promise<void> {
+    const { queue, runs, errors } = this;
+    await until(async () => (await queue.counts()).unfinished === 0, `${queue.topic} to drain`);
+    assertEquals(new Set(runs.map(({ id }) => id)).size, count);
+    assertEquals(await Array.fromAsync(queue.deadLetters()), []);
+    assertEquals(errors.filter((error) => !isFailoverError(error)).map(String), []);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    this.end.resolve();
+    this.endLongJobs();
     return this.queue.close();
   }
 }
@@ -95,7 +122,7 @@ async function consume(options: ConnectionOptions, name: string, count: number):
   for await (const _ of consumer) if (++received === count) break;
 }
 
-type Case = (site: Site) => Promise<void>;
+export type Case = (site: Site) => Promise<void>;
 
 export const WORKER_CASES: Record<string, Case> = {
   async "a worker with fewer slots than leaders leaves long jobs to later workers"(site) {
@@ -109,11 +136,12 @@ export const WORKER_CASES: Record<string, Case> = {
 
   async "an idle worker that receives jobs from all leaders keeps only one"(site) {
     await using jobs = await Jobs.create(site);
-    jobs.work(1, () => jobs.runs.length > PARTITIONS ? jobs.untilEnd : undefined);
+    jobs.work(1, () => jobs.finished.size >= PARTITIONS ? jobs.untilEnd : undefined);
     await jobs.addTo([0, 1, 2]);
-    await until(() => jobs.completed === PARTITIONS);
+    await until(() => jobs.finished.size === PARTITIONS);
+    const { length: runsBefore } = jobs.runs;
     await jobs.addTo([0, 1, 2]);
-    await until(() => jobs.runs.length > PARTITIONS);
+    await until(() => jobs.runs.length > runsBefore);
     for (const _ of range(2)) jobs.work();
     await jobs.assertEachRunsOnce(2 * PARTITIONS);
   },
@@ -183,7 +211,7 @@ export const QUOTA_CASES: Record<string, Case> = {
     const { name } = site;
     const value = "x".repeat(500_000);
     await using _ = await Jobs.create(site, undefined, { partitions: 1 });
-    await using jobs = new Jobs(name, { ...options, timeoutMs: 8_000 });
+    await using jobs = new Jobs(site, { ...options, timeoutMs: 8_000 });
     await using producer = new Producer({ ...options, timeout: "8s" });
     const transactional = new Producer({ ...options, timeout: "8s", transactionalId: name });
     const writes = [
@@ -215,9 +243,19 @@ export const QUOTA_CASES: Record<string, Case> = {
     await using jobs = await Jobs.create(site, quotas, { partitions: 1 });
     jobs.work(1, () => Promise.reject(new RejectError("invalid")));
     for (const _ of range(2)) await jobs.queue.add("x".repeat(30_000), { delayMs: 100 });
-    await until(async () => (await jobs.queue.counts()).deadLetters === 2);
-    assertEquals((await Array.fromAsync(jobs.queue.deadLetters())).length, 2);
-    assertEquals(jobs.errors, ["invalid", "invalid"]);
+    const letterIds = async () =>
+      (await Array.fromAsync(jobs.queue.deadLetters())).map(({ id }) => id);
+    await until(async () => ((await jobs.queue.counts()).deadLetters ?? 0) >= 2);
+    const ids = await letterIds();
+    const errors = [...jobs.errors];
+    if (await site.hasFailedOver()) {
+      await until(async () => new Set(await letterIds()).size === 2, "a dead letter for each job");
+      const others = errors.filter((error) => !isFailoverError(error));
+      assertEquals(new Set(others.map(({ message }) => message)), new Set(["invalid"]));
+    } else {
+      assertEquals(ids.length, 2);
+      assertEquals(errors.map(({ message }) => message), ["invalid", "invalid"]);
+    }
   },
 
   async "transactions, streams and consumers pass byte quotas"(site) {
@@ -257,5 +295,21 @@ export const QUOTA_CASES: Record<string, Case> = {
     jobs.work(2, () => {});
     await Promise.all(range(4).map(() => jobs.queue.add("")));
     await jobs.assertEachRunsOnce(4);
+  },
+};
+
+/** The killed broker does not return, so no case can follow these. */
+export const FAILOVER_CASES: Record<string, Case> = {
+  async "a killed broker loses no job that is running, waiting or being added"(site) {
+    await using jobs = await Jobs.create(site);
+    const batch = range(12).map((i) => i % PARTITIONS);
+    await jobs.addTo(batch);
+    for (const _ of range(2)) jobs.work(3);
+    await until(() => jobs.runs.length >= 6);
+    await Promise.all([jobs.addTo(batch), site.killLeader(site.name, jobs.runs[0].partition)]);
+    await jobs.addTo(batch);
+    assert(await site.hasFailedOver());
+    jobs.endLongJobs();
+    await jobs.assertEachRunsOnce(3 * batch.length);
   },
 };

@@ -12,6 +12,7 @@ import { AclOperation, PatternType, PermissionType, ResourceType } from "../../.
 import { createAcl } from "../../../security/testing/acls.ts";
 import { launchThreeNodes } from "../processes/node_cluster.ts";
 import type { NodeProcess } from "../processes/node_process.ts";
+import { electionsBetween, readLeaderEpochs } from "./leader_epochs.ts";
 
 const ADMIN = { mechanism: "PLAIN", username: "admin", password: "admin-secret" } as const;
 const APPLICATION = { mechanism: "SCRAM-SHA-256", username: "app", password: "secret" } as const;
@@ -28,11 +29,6 @@ const CONFIGS = {
   "share.coordinator.state.topic.num.partitions": "3",
   "group.initial.rebalance.delay.ms": "0",
   "group.share.assignment.interval.ms": "0",
-  // A slow machine must not cause a leader change, which repeats running jobs.
-  "broker.session.timeout.ms": "3600000",
-  "replica.lag.time.max.ms": "3600000",
-  "takhin.slow.broker.demotion.enable": "false",
-  "auto.leader.rebalance.enable": "false",
 };
 
 export type Quotas = Partial<Record<ClientQuotaKey, number>>;
@@ -67,7 +63,7 @@ export class SecuredSite implements AsyncDisposable {
     await launchThreeNodes({ ...CONFIGS, ...configs, "log.dirs": site.directory }, site.nodes);
     await site.administer(async (admin) => {
       await until(async () => (await admin.nodes()).length === site.nodes.size);
-      await setPassword(admin, APPLICATION.username, APPLICATION.password);
+      await admin.withRetries(() => setPassword(admin, APPLICATION.username, APPLICATION.password));
       const names = [
         { type: "TOPIC", name: "app-" },
         { type: "TOPIC", name: "dlq.app-" },
@@ -98,10 +94,30 @@ export class SecuredSite implements AsyncDisposable {
     return { bootstrapServers: this.bootstrapServers, clientId, sasl: APPLICATION };
   }
 
-  private async administer(run: (admin: ClusterClient) => Promise<void>): Promise<void> {
+  /**
+   * Returns a check for whether a leader has changed since this call, in a coordinator's topic or one
+   * whose name contains `name`.
+   */
+  async watchLeaders(name: string): Promise<() => Promise<boolean>> {
+    const before = await this.administer(readLeaderEpochs);
+    return async () => {
+      const elections = electionsBetween(before, await this.administer(readLeaderEpochs));
+      return elections.keys().some((each) => each.startsWith("__") || each.includes(name));
+    };
+  }
+
+  async killLeader(topic: string, partition: number): Promise<void> {
+    const leaders = await this.administer((admin) =>
+      admin.withRetries(() => admin.leaders(topic, [partition]))
+    );
+    const [id] = leaders.keys();
+    await this.nodes.get(id)!.kill();
+  }
+
+  private async administer<T>(run: (admin: ClusterClient) => Promise<T>): Promise<T> {
     const options = { bootstrapServers: this.bootstrapServers, sasl: ADMIN };
     using admin = clientFactory(options, "admin")({ retryTimeoutMs: 60_000 });
-    await run(admin);
+    return await run(admin);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
