@@ -10,7 +10,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import type { Configs } from "../../../server/local_cluster/node_configs.ts";
 import { committedValues } from "../../support/client/topic_contents.ts";
 import { fileSource } from "../../support/connect/connect_node.ts";
-import { waitForObjects } from "../../support/connect/s3_objects.ts";
+import { waitForLastObject, waitForObjects } from "../../support/connect/s3_objects.ts";
 import type { S3Server } from "../../support/s3_server.ts";
 import { addTopics } from "../../support/topics.ts";
 import { type MixedCluster, WAIT_TIMEOUT_MS } from "./cluster.ts";
@@ -18,6 +18,15 @@ import { type MixedCluster, WAIT_TIMEOUT_MS } from "./cluster.ts";
 const TOPIC = "lines";
 const ARCHIVE_PREFIX = `topics/${TOPIC}/`;
 const LINE_INTERVAL_MS = 500;
+
+/**
+ * Each upload makes four requests in sequence: a check, two commits and the write. That can take a second on a
+ * busy machine, so an object must hold all lines that have arrived meanwhile.
+ */
+const ROTATION = { "flush.size": "1000", "rotate.schedule.interval.ms": "1000" };
+
+const linesOf = (object: string): string[] =>
+  object.trimEnd().split("\n").map((line) => JSON.parse(line));
 
 export class TieredPipeline implements Disposable {
   private readonly filesDirectory: string;
@@ -45,7 +54,8 @@ export class TieredPipeline implements Disposable {
   async start(cluster: MixedCluster): Promise<void> {
     const configs = { "segment.ms": "2000", "local.retention.ms": "1000" };
     await cluster.withAdmin((admin) => addTopics(admin, [{ name: TOPIC, configs }]));
-    this.startWriting();
+    this.appendLine();
+    this.timer = setInterval(() => this.appendLine(), LINE_INTERVAL_MS);
     const { s3 } = this;
     const api = cluster.connectApi(cluster.brokers[0]);
     await api.put("source", fileSource(TOPIC, TOPIC));
@@ -58,7 +68,7 @@ export class TieredPipeline implements Disposable {
       "aws.access.key.id": s3.accessKeyId,
       "aws.secret.access.key": s3.secretAccessKey,
       "format.class": "io.confluent.connect.s3.format.json.JsonFormat",
-      "flush.size": "1",
+      ...ROTATION,
       "key.converter": "StringConverter",
       "value.converter": "StringConverter",
     });
@@ -67,11 +77,7 @@ export class TieredPipeline implements Disposable {
   /** Waits until the sink has archived a new line, and the current records have left the leader's disk. */
   async waitForProgress(client: ClusterClient): Promise<void> {
     const endOffset = await listOffset(client, TOPIC, 0, LATEST);
-    // On a busy machine, the sink is slower than the input, so its lag would grow with every step.
-    clearInterval(this.timer);
-    this.appendLine();
-    await waitForObjects(this.s3, ARCHIVE_PREFIX, this.lineCount, WAIT_TIMEOUT_MS);
-    this.startWriting();
+    await this.waitForLine(this.lineCount);
     await eventually(`the local log of ${TOPIC} starts at ${endOffset}`, async (observe) => {
       const localStart = await listOffset(client, TOPIC, 0, EARLIEST_LOCAL);
       observe(String(localStart));
@@ -84,16 +90,17 @@ export class TieredPipeline implements Disposable {
     clearInterval(this.timer);
     const { lineCount } = this;
     const lines = Array.from({ length: lineCount }, (_, number) => String(number));
-    const objects = await waitForObjects(this.s3, ARCHIVE_PREFIX, lineCount, WAIT_TIMEOUT_MS);
-    assertEquals(Array.from(objects.values(), (text) => JSON.parse(text)), lines);
+    await this.waitForLine(lineCount - 1);
+    const objects = await waitForObjects(this.s3, ARCHIVE_PREFIX, 1);
+    assertEquals([...objects.values()].flatMap(linesOf), lines);
     assertEquals(await committedValues(client, TOPIC), lines);
     const localStart = await listOffset(client, TOPIC, 0, EARLIEST_LOCAL);
     return `${lineCount} lines; the offsets below ${localStart} were read from the store`;
   }
 
-  private startWriting(): void {
-    this.appendLine();
-    this.timer = setInterval(() => this.appendLine(), LINE_INTERVAL_MS);
+  private waitForLine(number: number): Promise<void> {
+    const hasLine = (object: string) => Number(linesOf(object).at(-1)) >= number;
+    return waitForLastObject(this.s3, ARCHIVE_PREFIX, `line ${number}`, hasLine, WAIT_TIMEOUT_MS);
   }
 
   private appendLine(): void {
