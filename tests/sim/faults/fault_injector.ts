@@ -12,6 +12,13 @@ import { SLOWNESS_KINDS, SlowNodeFault, type Traffic } from "./slow_node.ts";
 const SHORT_MS_MAX = 150;
 const LONG_MS_MAX = 1500;
 
+/** The longest outages of a node last this many times as long, so that it is bypassed or its session expires. */
+const STRETCHED_MS_MIN = 1000;
+const STRETCH_FACTOR = 4;
+
+/** It exceeds the session timeout and a controller election. */
+const FENCING_MS = 6000;
+
 /** Some closed ports and slow connects outlast failure detection and a first connection attempt. */
 const LINK_FAULTS_MS_MAX = [SHORT_MS_MAX, LONG_MS_MAX, 4000];
 
@@ -144,8 +151,17 @@ export class FaultInjector {
 
   /** Sleeps for the random duration of a fault. */
   private hold(): Promise<void> {
+    return this.sim.sleep(this.randomHoldMs());
+  }
+
+  private holdOutage(): Promise<void> {
+    const holdMs = this.randomHoldMs();
+    return this.sim.sleep(holdMs < STRETCHED_MS_MIN ? holdMs : STRETCH_FACTOR * holdMs);
+  }
+
+  private randomHoldMs(): number {
     const { sim } = this;
-    return sim.sleep(sim.between(1, sim.chance(70) ? SHORT_MS_MAX : LONG_MS_MAX));
+    return sim.between(1, sim.chance(70) ? SHORT_MS_MAX : LONG_MS_MAX);
   }
 
   /** The faults that move replicas and leaders assume that every node has a replica. */
@@ -219,7 +235,7 @@ export class FaultInjector {
     for (const machine of [first, second]) machine.start();
     await this.hold();
     network.isolated.add(survivor.id);
-    await this.hold();
+    await (sim.chance(50) ? this.hold() : sim.sleep(FENCING_MS));
     this.heal();
     return true;
   }
@@ -364,7 +380,7 @@ export class FaultInjector {
     const machine = this.pickRunning();
     if (machine === null) return false;
     machine.hang();
-    await this.hold();
+    await this.holdOutage();
     machine.resume();
     return true;
   }
@@ -374,7 +390,7 @@ export class FaultInjector {
     const { id } = this.sim.pick(this.machines);
     for (const other of this.machines) this.blockBothWays(id, other.id);
     if (this.sim.chance(30)) this.network.isolated.add(id);
-    await this.hold();
+    await this.holdOutage();
     this.heal();
     return true;
   }

@@ -4,8 +4,8 @@ import type { WatchedCluster } from "./cluster.ts";
 
 const SESSION_EXPIRED = /^fenced broker: .*session timed out/;
 
-/** A broker that is fenced early has already been unreachable for 1.5 of its session's 9 seconds. */
-const SESSION_REST_MS = 7500;
+/** A broker that is fenced for a refused connection would keep its session for this long in Kafka. */
+const SESSION_REST_MS = 9000;
 
 const CHECK_INTERVAL_MS = 100;
 

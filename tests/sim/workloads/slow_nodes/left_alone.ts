@@ -178,7 +178,7 @@ export async function rollingRestart(
   await load.verify();
 }
 
-/** The controller still names the slow node, and fences it if it is unresponsive. */
+/** The controller still names the slow node, and bypasses it if it is unresponsive. */
 export async function demotionDisabled(
   sim: Simulation,
   createCluster: ClusterFactory,
