@@ -149,7 +149,7 @@ export class NodePeers implements BrokerLinks {
     });
   }
 
-  /** A dedicated controller probes the brokers only to fence them sooner, so it does not need access to them. */
+  /** A dedicated controller probes the brokers only to detect their failures sooner, so it does not need access to them. */
   private expectedListeners(): PeerListener[] {
     const { nodeId, raft, image } = this.options;
     const brokers = image().brokers.has(nodeId) ? [...image().brokers.values()] : [];

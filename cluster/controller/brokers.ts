@@ -324,7 +324,7 @@ function* fence(broker: BrokerImage, context: ControllerContext): Steps<Metadata
 }
 
 /**
- * Fences a dead or unresponsive broker. The response is false if the broker is already fenced or
+ * Fences a broker that is dead, or whose session has expired. The response is false if the broker is already fenced or
  * has registered with a new epoch.
  */
 export function* fenceBroker(

@@ -597,9 +597,13 @@ export class Partition extends Watchable {
     this.sampleWaits();
   }
 
-  /** The controller replaces a leader early only if the ISR can commit and has a follower. */
+  /**
+   * The controller replaces a leader early only if the ISR can commit and has a follower. It may already have
+   * committed a proposed expansion.
+   */
   private get mayHaveSuccessor(): boolean {
-    return this.hasMinIsr && this.isrSize > 1;
+    const isrSize = this.leadership?.isrState.maximal.length ?? 1;
+    return isrSize > 1 && isrSize >= this.minIsr;
   }
 
   /** Held writes with acks=1 would otherwise wait for an ISR that cannot commit them. */

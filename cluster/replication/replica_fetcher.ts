@@ -92,6 +92,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   private isScheduled = false;
   private isStopped = false;
   private isLeaderResponding = false;
+  /** When the request was sent whose response is being processed. */
+  private requestedMs = -Infinity;
   /** Partitions with appends that may not have reached their required durability. */
   private readonly unflushed = new ChurnSet<Partition>();
   /** Partitions that have left the session because their write is postponed. */
@@ -281,7 +283,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       const maxWaitMs = isFirst
         ? 0
         : Math.min(config.number("replica.fetch.wait.max.ms"), waitMsMax);
-      this.fetchDelay.onRequest(clock.monotonic() + maxWaitMs);
+      const sentMs = clock.monotonic();
+      this.fetchDelay.onRequest(sentMs + maxWaitMs);
       const response = await send(Fetch, {
         replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
         maxWaitMs,
@@ -290,7 +293,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         ...request,
       });
       if (this.fetchDelay.onResponse(clock.monotonic())) onSlowFetch?.();
-      await this.responseQueue.run(() => this.handleResponse(response, number));
+      await this.responseQueue.run(() => this.handleResponse(response, number, sentMs));
       const records = response.responses[0]?.partitions[0]?.records;
       if (records) ResponseBuffer.release(records);
     } catch (error) {
@@ -317,11 +320,12 @@ export class ReplicaFetcher implements PartitionWatcher {
     });
   }
 
-  private async handleResponse(response: Response, request: number): Promise<void> {
+  private async handleResponse(response: Response, request: number, sentMs: number): Promise<void> {
     if (this.isStopped || !this.session.isCurrent(request)) return;
     if (response.errorCode !== ErrorCode.NONE) throw new KafkaError(errorName(response.errorCode));
     this.leaderBackoff.succeed();
     this.isLeaderResponding = true;
+    this.requestedMs = sentMs;
     this.session.onSessionId(response.sessionId);
     const outOfRange: FollowedPartition[] = [];
     const moved: FollowedPartition[] = [];
@@ -425,7 +429,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   private onGrown(followed: FollowedPartition, { unknownTaggedFields }: PartitionData): void {
     this.unflushed.add(followed.partition);
     const isOffered = hasMovableMark(unknownTaggedFields);
-    followed.moveOfferedMs = isOffered ? this.options.clock.monotonic() : -Infinity;
+    followed.moveOfferedMs = isOffered ? this.requestedMs : -Infinity;
   }
 
   private isThrottled({ partition, leaderHighWatermark }: FollowedPartition): boolean {

@@ -9,8 +9,8 @@ import { RECENT_WRITE_MS } from "./rules.ts";
 import { WaitTimer } from "./wait_timer.ts";
 
 /**
- * A follower repeats an offer for `RECENT_WRITE_MS`. The rest allows for the delivery of the offer and of
- * the follower's report, and for the election.
+ * A follower repeats an offer for `RECENT_WRITE_MS`. The rest allows for the delivery of its report, and for
+ * the election.
  */
 const OFFER_MS = 2 * RECENT_WRITE_MS;
 
@@ -63,11 +63,11 @@ export class PartitionWaits {
 
   /**
    * Starts a leader epoch. The inherited records count as awaited, because consumers and coordinators
-   * wait for their commit. The other offset is capped, because the log may have been truncated.
+   * wait for their commit. The previous leader may also have acknowledged them early.
    */
   startEpoch(startOffset: number): void {
     this.awaitedOffset = startOffset;
-    this.earlyAckOffset = Math.min(this.earlyAckOffset, startOffset);
+    this.earlyAckOffset = startOffset;
     this.flush.reset();
   }
 }

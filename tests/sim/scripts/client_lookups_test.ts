@@ -151,7 +151,8 @@ Deno.test("an isolated broker disconnects the clients that look for its successo
     await createTopics(cluster);
     cluster.isolateFromPeers(FAILED);
     await cluster.sim.sleep(SESSION_MS / 2);
-    assertEquals(await rejectedLookups(cluster), ["replicated topic", "all topics", "coordinator"]);
+    // The last running broker looks the same, and its clients still need the unreplicated topic.
+    assertEquals(await rejectedLookups(cluster), ["replicated topic", "coordinator"]);
     using client = cluster.client([FAILED]);
     const { topics } = await brokerMetadata(client, (await client.nodes())[0], ["t"]);
     assertEquals(topics[0].partitions[0].leaderId, -1, "Takhin's clients get the diagnosis");
