@@ -14,11 +14,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type Cluster, startCluster } from "../../../mod.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
-const HTTP = {
-  "takhin.http.address": "127.0.0.1:0",
-  // Prevents session timeouts on a busy machine.
-  "broker.session.timeout.ms": "60000",
-};
+const HTTP = { "takhin.http.address": "127.0.0.1:0" };
 
 /** Returns the HTTP address from the node's latest start. */
 async function httpUrl(logger: LogRecorder, node: number): Promise<string> {
