@@ -9,9 +9,9 @@ import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 
 export const NODES = 3;
 
-/** The log files of Takhin and Kafka, and the controllers' messages for a fenced broker. */
+/** The log files of Takhin and Kafka, and the controllers' messages for a fenced or bypassed broker. */
 const LOG_FILES = ["output.log", "server.log"];
-const FENCED = /"fenced broker"|Fencing broker \d+/g;
+const FENCED = /"fenced broker"|"bypassed an unresponsive broker"|Fencing broker \d+/g;
 
 export interface PlannedNode {
   readonly id: number;

@@ -4,7 +4,7 @@ import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { type PlannedNode, planNodes } from "../brokers/cluster.ts";
 
 /** The controller's log message for a broker that it has fenced. */
-const FENCED_MESSAGE = "fenced broker";
+const FENCED_MESSAGE = /fenced broker|bypassed an unresponsive broker/;
 
 /** The reason in that log line if the broker's port is closed, which is never so for a healthy node. */
 const PORT_CLOSED = "broker process is dead (connection refused)";
@@ -83,7 +83,7 @@ export class Nodes implements AsyncDisposable {
     for (const { id, directory } of this.planned) {
       const output = await Deno.readTextFile(joinPath(directory, "output.log"));
       // The last line may be incomplete.
-      const lines = output.split("\n").slice(0, -1).filter((line) => line.includes(FENCED_MESSAGE));
+      const lines = output.split("\n").slice(0, -1).filter((line) => FENCED_MESSAGE.test(line));
       for (const line of lines.slice(this.fencingsSeen.get(id) ?? 0)) {
         const { broker, why } = JSON.parse(line);
         fencings.push({ nodeId: broker, isPortClosed: why === PORT_CLOSED, line });

@@ -1,7 +1,11 @@
 /** Finds the failovers of a run. The soak injects no fault, so each of them is a false alarm. */
 import type { LogLine } from "../support/processes/node_process.ts";
 
-const DEMOTION_MESSAGES = ["detected a slow broker", "moved leadership away from a slow broker"];
+const DEMOTION_MESSAGES = [
+  "detected a slow broker",
+  "moved leadership away from a slow broker",
+  "bypassed an unresponsive broker",
+];
 
 /** Kafka fences for this reason too. Every other reason is an early fence. */
 const SESSION_TIMEOUT = "broker session timed out";

@@ -4,7 +4,7 @@ import { ELECTIONS_MAX, isEarlyFailover, problemsOf } from "./failovers.ts";
 const LINES = [
   { isEarly: true, message: "detected a slow broker" },
   { isEarly: true, message: "moved leadership away from a slow broker" },
-  { isEarly: true, message: "fenced broker", why: "broker is unresponsive" },
+  { isEarly: true, message: "bypassed an unresponsive broker" },
   { isEarly: true, message: "fenced broker", why: "an unknown reason" },
   { isEarly: false, message: "fenced broker", why: "broker session timed out" },
   { isEarly: false, message: "takhin is ready" },

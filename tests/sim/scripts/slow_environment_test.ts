@@ -7,7 +7,7 @@ import { internalsOf } from "../core/internals.ts";
 import { CLIENT_PORT, NODE_IDS } from "../core/machine.ts";
 import { LINKS, type Load, peersOf, runWithLoad } from "./loaded_cluster.ts";
 
-const ALARM = /^(fenced broker|moved leadership)/;
+const ALARM = /^(fenced broker|bypassed|moved leadership)/;
 
 /** Repeats a disturbance, which must raise no alarm after `toleratedRounds`. */
 async function assertSettles(load: Load, toleratedRounds: number, disturb: () => Promise<void>) {
