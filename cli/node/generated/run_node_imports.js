@@ -281,6 +281,7 @@ import "../../../cluster/replication/replication_quota.ts";
 import "../../../cluster/replication/replication_throttle.ts";
 import "../../../cluster/slow_broker/cooldown.ts";
 import "../../../cluster/slow_broker/fetch_delay.ts";
+import "../../../cluster/slow_broker/movable_partitions.ts";
 import "../../../cluster/slow_broker/partition_waits.ts";
 import "../../../cluster/slow_broker/rules.ts";
 import "../../../cluster/slow_broker/slow_broker_detector.ts";
