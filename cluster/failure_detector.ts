@@ -18,6 +18,9 @@ const SESSION_FRACTION = 1 / 6;
  */
 const TIMEOUT_MS_MIN = 1_500;
 
+/** A node's last message may precede its failure by this long, because a fetch waits. */
+const IDLE_GAP_MS = 500;
+
 /** The check interval and the minimum probe timeout, as fractions of the base timeout. */
 const CHECK_FRACTION = 1 / 8;
 const PROBE_TIMEOUT_FRACTION = 1 / 10;
@@ -94,7 +97,10 @@ class Peer {
 
   timeoutMs(baseTimeoutMs: number): number {
     const adaptiveMs = 2 * this.meanGapMs + 4 * this.deviationMs;
-    return Math.min(Math.max(baseTimeoutMs, adaptiveMs), baseTimeoutMs * TIMEOUT_FACTOR_MAX);
+    return Math.min(
+      Math.max(baseTimeoutMs + IDLE_GAP_MS, adaptiveMs),
+      baseTimeoutMs * TIMEOUT_FACTOR_MAX,
+    );
   }
 }
 
