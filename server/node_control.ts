@@ -79,6 +79,7 @@ function createBrokerWatchers(
     probeBroker: (id) => peers.brokers.request(id, ApiVersions, {}),
     lastLeader: () => raft.lastLeaderContact,
     onUnresponsive: () => slowBrokers.act(),
+    onFenced: (id) => slowBrokers.onFenced(id),
   });
   return { slowBrokers, heartbeatManager };
 }

@@ -59,6 +59,8 @@ export interface BrokerHeartbeatManagerOptions {
    */
   readonly lastLeader: () => LeaderContact | null;
   readonly onUnresponsive: () => void;
+  /** Called once a failed broker has lost its partitions. */
+  readonly onFenced: (brokerId: number) => void;
 }
 
 export class BrokerHeartbeatManager implements RaftListener {
@@ -251,7 +253,9 @@ export class BrokerHeartbeatManager implements RaftListener {
     this.failureDetector.remove(id);
     try {
       const wasFenced = await controller.submit((context) => fenceBroker(id, epoch, context));
-      if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why: reason });
+      if (!wasFenced) return;
+      logger.warn("fenced broker", { broker: id, epoch, why: reason });
+      this.options.onFenced(id);
     } catch (error) {
       // The next controller starts new sessions.
       if (isNotController(error)) return;

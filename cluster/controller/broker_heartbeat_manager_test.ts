@@ -48,6 +48,7 @@ class Fixture {
       return this.hanging.has(id) ? new Promise(() => {}) : Promise.resolve();
     },
     onUnresponsive: () => this.alarms++,
+    onFenced: () => {},
     lastLeader: () => this.lastLeader,
   });
 

@@ -7,13 +7,13 @@
 const SETTLING_MS_PER_CHANGE = 50;
 const SETTLING_MS_MAX = 60_000;
 
-/** An early move has had no ill effect if the other brokers have delayed nothing for this long. */
+/** A failover has had no ill effect if the other brokers have delayed nothing for this long. */
 const CALM_MS = 5_000;
 
-/** Delays that continue for this long after an early move count as a new fault. */
+/** Delays that continue for this long after a failover count as a new fault. */
 const AFTERMATH_MS_MAX = 300_000;
 
-/** The time after an early move, until the other brokers are calm. */
+/** The time after an early move or a fence, until the other brokers are calm. */
 interface Aftermath {
   /** The brokers whose faults were known before the move, and so cannot be its effect. */
   readonly faultyIds: ReadonlySet<number>;
@@ -37,7 +37,7 @@ export class Cooldown {
   }
 
   /** `faultyIds` has the broker that has lost partitions, and any other that has failed at the same time. */
-  onEarlyMove(faultyIds: readonly number[], nowMs: number): void {
+  onFailover(faultyIds: readonly number[], nowMs: number): void {
     const known = this.aftermathAt(nowMs)?.faultyIds ?? new Set(faultyIds);
     this.aftermath = { faultyIds: known, movedMs: nowMs, delayedMs: nowMs };
   }

@@ -21,7 +21,7 @@ Deno.test("Cooldown: changes of leader block actions in proportion to their numb
 Deno.test("Cooldown: after an early move, only the known faults count until the others are calm", () => {
   const cooldown = new Cooldown();
   cooldown.onLeadersChanged(10, 0);
-  cooldown.onEarlyMove([1], 0);
+  cooldown.onFailover([1], 0);
   assertEquals(allowedAt(cooldown, 0), [1]);
   cooldown.onDelay(2, 3, 4_000);
   cooldown.onDelay(2, 1, 8_000);
@@ -31,7 +31,7 @@ Deno.test("Cooldown: after an early move, only the known faults count until the 
 
 Deno.test("Cooldown: a fault that appears after the first move is not known to the second", () => {
   const cooldown = new Cooldown();
-  cooldown.onEarlyMove([1, 2], 0);
-  cooldown.onEarlyMove([1, 3], 1_000);
+  cooldown.onFailover([1, 2], 0);
+  cooldown.onFailover([1, 3], 1_000);
   assertEquals(allowedAt(cooldown, 2_000), [1, 2]);
 });

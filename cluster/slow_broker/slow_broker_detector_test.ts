@@ -225,7 +225,7 @@ Deno.test("SlowBrokerDetector: the target of an unthrottled copy is named only f
 Deno.test("SlowBrokerDetector: a successor is not named while it stays late after an early move", () => {
   const fixture = new Fixture();
   const successor = { 2: [stalled(1, 1_000), stalled(3, 1_000)] };
-  fixture.detector.cooldown.onEarlyMove([1], 0);
+  fixture.detector.cooldown.onFailover([1], 0);
   assertEquals(fixture.run(successor, 299_000), null);
   assertEquals(fixture.run(successor, 2_000), 2);
 });

@@ -114,6 +114,10 @@ export class SlowBrokerManager implements RaftListener {
     return Bypass.plan(unresponsiveBrokers(), this.detector.links, nodeId);
   }
 
+  onFenced(id: number): void {
+    this.detector.cooldown.onFailover([id], this.options.clock.monotonic());
+  }
+
   private mayActOn(id: number): boolean {
     const { slowBrokerId, cooldown } = this.detector;
     return id === slowBrokerId || cooldown.allows(id, this.options.clock.monotonic());
@@ -140,7 +144,7 @@ export class SlowBrokerManager implements RaftListener {
       for (const action of actions) {
         const names = await controller.submitUnconfirmed((context) => actEarly(action, context));
         if (names.length === 0) continue;
-        detector.cooldown.onEarlyMove(faultyIds, clock.monotonic());
+        detector.cooldown.onFailover(faultyIds, clock.monotonic());
         const fields = { broker: action.brokerId, partitions: names.length, example: names[0] };
         if (action instanceof Bypass) logger.warn("bypassed an unresponsive broker", fields);
         else {

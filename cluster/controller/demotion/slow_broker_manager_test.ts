@@ -354,6 +354,16 @@ Deno.test("unresponsive leaders: those that fail together are replaced, but not 
   assertEquals(leaders(), [1, 1, 6]);
 });
 
+Deno.test("unresponsive leader: stays if it has stalled since another broker was fenced", async () => {
+  const fixture = new Fixture([1, 2, 3, 4]);
+  fixture.cluster.createTopic("t", [[1, 2, 3]]);
+  fixture.cluster.fence(4);
+  fixture.manager.onFenced(4);
+  fixture.unresponsive = [1];
+  await fixture.run({ 2: SILENT, 3: SILENT }, 8_000);
+  assertEquals(fixture.leaderOf("t"), 1);
+});
+
 Deno.test("SlowBrokerManager: rejects a report from an earlier incarnation", async () => {
   const { manager } = new Fixture();
   await assertRejects(() => manager.onReport(3, 0, waitReport()), KafkaError, "broker epoch");
