@@ -71,14 +71,15 @@ class Scenario {
     return (await this.cluster.partition(nodeId, "t"))!.leaderId;
   }
 
-  async produce(id: number, acks: number, batches = 3): Promise<void> {
+  async produce(id: number, batches = 3, expected = "NONE"): Promise<void> {
     const { sim } = this.cluster;
+    const timeoutMs = expected === "NONE" ? 5000 : 1;
     using client = await this.cluster.connect(id);
     for (let i = 0; i < batches; i++) {
       const records = textBatch(["value"], { timestamp: sim.clock.now() });
       const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
-      const { responses } = await client.request(Produce, 9, { acks, timeoutMs: 5000, topicData });
-      assertEquals(errorName(responses[0].partitionResponses[0].errorCode), "NONE");
+      const { responses } = await client.request(Produce, 9, { acks: -1, timeoutMs, topicData });
+      assertEquals(errorName(responses[0].partitionResponses[0].errorCode), expected);
       await sim.sleep(5);
     }
   }
@@ -95,7 +96,7 @@ class Scenario {
     const dirs = [{ path, topics: [{ name: "t", partitions: [0] }] }];
     await client.request(AlterReplicaLogDirs, 2, { dirs });
     await this.cluster.until("the log has moved", async () => {
-      await this.produce(id, -1, 1);
+      await this.produce(id, 1);
       return this.segments(id)[0].startsWith(path);
     });
   }
@@ -104,14 +105,14 @@ class Scenario {
   async diverge(): Promise<void> {
     const { cluster } = this;
     cluster.isolateFromPeers(1);
-    await this.produce(1, 1);
+    await this.produce(1, 3, "REQUEST_TIMED_OUT");
     await cluster.until("another node leads", async () => await this.leader(2) > 1);
     const leader = await this.leader(2);
     await cluster.until(
       "the new leader has applied the change",
       async () => await this.leader(leader) === leader,
     );
-    await this.produce(leader, -1, 1);
+    await this.produce(leader, 1);
     cluster.network.heal();
     await this.awaitFullIsr();
     assertEquals(this.segments(1).length, this.segments(leader).length, "node 1 has truncated");
@@ -122,7 +123,7 @@ Deno.test("no fsync blocks the event loop during a topic's whole life cycle", ()
   ScriptedCluster.run(CONFIG, async (cluster) => {
     const scenario = new Scenario(cluster);
     await cluster.createTopic("t", [1, 2, 3]);
-    await scenario.produce(1, -1);
+    await scenario.produce(1);
     await scenario.move(1);
     await scenario.diverge();
 
@@ -144,6 +145,6 @@ Deno.test("no fsync blocks the event loop during a topic's whole life cycle", ()
       () => [1, 2, 3].every((id) => scenario.segments(id).length === 0),
     );
     await cluster.createTopic("t", [1, 2, 3]);
-    await scenario.produce(1, -1);
+    await scenario.produce(1);
     assertEquals([...scenario.blocking].map((entry) => entry.join("\n")), []);
   }));
