@@ -84,7 +84,11 @@ Deno.test("flush.messages=1: a follower keeps replicating after a topic is delet
   ScriptedCluster.run(CONFIG, async (cluster) => {
     await cluster.createTopic("synced", [1, 2], { "flush.messages": "1" });
     await cluster.createTopic("other", [1, 2], { "min.insync.replicas": "2" });
-    await cluster.produce("synced", ["a"]);
+    await cluster.produce("synced", ["a"], 1);
+    await cluster.until(
+      "a is committed",
+      () => cluster.replicaOn(1, "synced")!.log.highWatermark === 1,
+    );
     const { promise, resolve } = Promise.withResolvers<void>();
     cluster.node(2).disk.syncDelay = (path) => path.includes("/synced") ? promise : null;
     assertEquals(await produce(cluster, "synced", "b", 1), "NONE");
