@@ -64,7 +64,8 @@ Deno.test("a former leader without its leader epoch checkpoint does not keep unc
     {
       using client = await cluster.connect(1);
       cluster.isolateFromPeers(1);
-      assertEquals((await produceBatch(client, "t", batchOf(["x"]), { acks: 1 })).errorCode, 0);
+      await produceBatch(client, "t", batchOf(["x"]), { timeoutMs: 10 });
+      assertEquals(cluster.valuesOn(1, "t").join(), "a,x");
     }
     await cluster.stop(1);
     network.heal();
