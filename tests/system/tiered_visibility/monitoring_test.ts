@@ -51,6 +51,8 @@ Deno.test("tiered topic: metrics and the console report sizes, lag and requests"
 
 Deno.test("time lag: a scrape reports the wait for a remote record without reading it", async () => {
   await using node = await TieredNode.start();
+  // An upload reads the footer of the previous object if that has been evicted already.
+  const earlierRequests = node.store.requests.length;
   using client = node.api.client();
   for (const [group, offset] of [["remote", 1], ["local", REMOTE_RECORDS]] as const) {
     await commitOffsets(client, group, [{ topic: TOPIC, partition: 0, offset }]);
@@ -61,7 +63,7 @@ Deno.test("time lag: a scrape reports the wait for a remote record without readi
       each.split('"')[1]
     ).sort();
   assertEquals([groups("lag"), groups("wait")], [["local"], ["local", "remote"]]);
-  assertEquals(node.store.requests.filter(({ range }) => range), []);
+  assertEquals(node.store.requests.slice(earlierRequests).filter(({ range }) => range), []);
   await waitUntil(async () =>
     (await node.api.request("GET", "/groups/remote")).body.lagSeconds > 0
   );
