@@ -13,8 +13,9 @@ import { type Worker, workersOf } from "./workers.ts";
 /** The bit of SIGURG in a signal mask of Linux. */
 const SIGURG_MASK = 1n << 22n;
 
-/** The time for a line that a node has logged to arrive. */
-const LOG_DELAY_MS = 1_000;
+/** The time that a node gets to log the move of a task whose worker has exited. */
+const MOVE_LOGGED_MS_MAX = 10_000;
+const LOG_POLL_MS = 100;
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -136,9 +137,10 @@ export class Sampler {
       try {
         sample[name] = await this.probe(name, pid, request);
       } catch (error) {
-        // The node logs a move before it ends the worker, but that line may not have been read yet.
-        await sleep(LOG_DELAY_MS);
-        if (!hasMoved(node, worker)) throw error;
+        for (let waitedMs = 0; !hasMoved(node, worker); waitedMs += LOG_POLL_MS) {
+          if (waitedMs >= MOVE_LOGGED_MS_MAX) throw error;
+          await sleep(LOG_POLL_MS);
+        }
       }
     }
     return sample;

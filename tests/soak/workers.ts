@@ -18,8 +18,8 @@ export function workersOf(log: readonly LogLine[]): Worker[] {
     if (message === "started a Connect worker") {
       workers.push({ connector: String(connector), pid: Number(pid), hasMoved: false });
     } else if (message === "stopping task") {
-      const latest = workers.findLast((worker) => worker.connector === connector);
-      if (latest !== undefined) latest.hasMoved = true;
+      // A task may fail and restart when its partition moves, before the node stops it.
+      for (const worker of workers) worker.hasMoved ||= worker.connector === connector;
     }
   }
   return workers;

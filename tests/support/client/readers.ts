@@ -216,6 +216,11 @@ export const READERS = {
     repeat(run, async () => {
       await forwarder.step();
       for (const { cause } of forwarder.waits()) if (isRetriableError(cause)) run.report(cause);
+      // A member whose session has expired is not assigned a deleted topic. Its supervisor looks the topic up.
+      if (!forwarder.consumer.assignment.get(run.topic)?.length) {
+        cluster.invalidateTopic(run.topic);
+        await cluster.topic(run.topic);
+      }
       await receiveCopy(run, cluster, queue);
     });
   },
