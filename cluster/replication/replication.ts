@@ -121,7 +121,7 @@ export class Replication implements PartitionHost {
       partitionCount: () => partitionsByLog.size,
       isFetching: (id) => this.isFetching(id),
       lastProgressMs: (id) => this.contacts.lastProgressMs(id),
-      onDemotionChanged: () => this.reevaluateFollowers(),
+      onDemotionChanged: () => this.reevaluateMissingFollowers(),
       removeEverywhere: () => this.removeDemotedFollower(),
       onLostLeadership: () => {
         this.pauseCatchUp();
@@ -260,6 +260,15 @@ export class Replication implements PartitionHost {
   private reevaluateFollowers(): void {
     this.scans.run("followers changed", (partition) => {
       if (partition.isLeader) partition.followersChanged();
+    });
+  }
+
+  /** A demotion matters only to followers outside an ISR. It must not wake the fetches of all partitions. */
+  private reevaluateMissingFollowers(): void {
+    this.scans.run("demotion changed", (partition) => {
+      if (partition.isLeader && partition.isrSize < partition.replicaCount) {
+        partition.followersChanged();
+      }
     });
   }
 

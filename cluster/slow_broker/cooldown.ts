@@ -7,8 +7,11 @@
 const SETTLING_MS_PER_CHANGE = 50;
 const SETTLING_MS_MAX = 60_000;
 
-/** A failover has had no ill effect if the other brokers have delayed nothing for this long. */
-const CALM_MS = 5_000;
+/**
+ * A failover has had no ill effect if the other brokers have delayed nothing for this long. Overloaded
+ * brokers stall only now and then, so a few seconds would prove nothing.
+ */
+const CALM_MS = 30_000;
 
 /** Delays that continue for this long after a failover count as a new fault. */
 const AFTERMATH_MS_MAX = 300_000;
