@@ -1,7 +1,7 @@
 /** Planted bugs in the demotion of a slow broker, for `workloads/slow_nodes/`. */
+import { Partition } from "../../../cluster/replicas/partition.ts";
 import { Leadership } from "../../../cluster/replication/leadership.ts";
 import { Replication } from "../../../cluster/replication/replication.ts";
-import { PartitionWaits } from "../../../cluster/slow_broker/partition_waits.ts";
 import { SlowBrokerDetector } from "../../../cluster/slow_broker/slow_broker_detector.ts";
 import { overrideMethod } from "../core/overrides.ts";
 import type { SlowScenario } from "../workloads/slow_nodes/history.ts";
@@ -25,11 +25,7 @@ export const SLOW_NODE_BUGS: Readonly<Record<string, SlowNodeBug>> = {
   "a leader with unreplicated acks=1 records is moved": {
     scenario: "steadyFault",
     symptom: /expected to read every acks=1 record/,
-    plant: overrideMethod(
-      PartitionWaits.prototype,
-      (self) => self.offerMove,
-      () => () => true,
-    ),
+    plant: overrideMethod(Partition.prototype, (self) => self.offerMove, () => () => true),
   },
   "a slow broker returns after one second": {
     scenario: "flappingFault",
