@@ -216,6 +216,8 @@ async function start(): Promise<HttpNode> {
   const fixture = await HttpNode.start({
     "takhin.mask.fields": "orders*:$.card.number,orders*:pan",
     "takhin.mask.exempt.role": "admin",
+    // The records have old timestamps, and a slow machine reaches the first retention check.
+    "log.retention.ms": "-1",
     "takhin.grpc.address": "127.0.0.1:0",
     "takhin.proxy.address": "127.0.0.1:0",
   });
