@@ -9,7 +9,7 @@ const SETTLING_MS_MAX = 60_000;
 
 /**
  * A failover has had no ill effect if the other brokers have delayed nothing for this long. Overloaded
- * brokers stall only now and then, so a few seconds would prove nothing.
+ * brokers can be prompt for several seconds between stalls, so a shorter time would prove nothing.
  */
 const CALM_MS = 30_000;
 
