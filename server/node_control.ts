@@ -146,7 +146,8 @@ export class NodeControl {
       image: () => metadata.loader.image,
       logStartOffset: options.logStartOffset,
     });
-    this.periodicWork = new PeriodicWork({ controller, config, clock, logger });
+    const allowsReturn = (id: number) => slowBrokers.allowsReturn(id);
+    this.periodicWork = new PeriodicWork({ controller, allowsReturn, config, clock, logger });
     const { channel, lifecycle, periodicWork } = this;
     for (const each of [channel, lifecycle, slowBrokers, heartbeatManager, periodicWork]) {
       raft.addListener(each);

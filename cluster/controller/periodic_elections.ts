@@ -21,8 +21,15 @@ export type Elections = Steps<ControllerResult<number>>;
 export const isUnfinished = (elected: number) => elected >= ELECTIONS_MAX;
 
 /** Moves leadership to preferred replicas that are in the ISR. */
-export function electPreferredLeaders(context: ControllerContext): Elections {
-  return elect("preferred", ({ leader, replicas }) => leader !== replicas[0], context);
+export function electPreferredLeaders(
+  context: ControllerContext,
+  allowsReturn: (brokerId: number) => boolean = () => true,
+): Elections {
+  return elect(
+    "preferred",
+    ({ leader, replicas }) => leader !== replicas[0] && allowsReturn(replicas[0]),
+    context,
+  );
 }
 
 /**

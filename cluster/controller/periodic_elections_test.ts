@@ -53,7 +53,7 @@ Deno.test("periodic elections: an out-of-sync replica is elected only if the top
   assertEquals(leadersOf(cluster), [2]);
 });
 
-Deno.test("PeriodicWork: runs only on the active controller", async () => {
+Deno.test("PeriodicWork: returns leaderships only on the active controller, and only if that is allowed", async () => {
   const cluster = imbalancedCluster();
   const clock = new ManualClock();
   const controller = {
@@ -63,7 +63,10 @@ Deno.test("PeriodicWork: runs only on the active controller", async () => {
     inspect: <R>(query: (context: ControllerContext) => R) =>
       cluster.submit((context) => ({ records: [], response: query(context) })),
   };
-  const work = new PeriodicWork({ controller, config: cluster.config, clock, logger: silentLog });
+  let slowId: number | null = null;
+  const allowsReturn = (id: number) => id !== slowId;
+  const { config } = cluster;
+  const work = new PeriodicWork({ controller, allowsReturn, config, clock, logger: silentLog });
   const advance = async (isActive: boolean) => {
     controller.isActive = isActive;
     work.handleLeaderChange();
@@ -72,6 +75,10 @@ Deno.test("PeriodicWork: runs only on the active controller", async () => {
   };
   await advance(false);
   assertEquals(leadersOf(cluster), [2, 2, 2]);
+  slowId = 1;
+  await advance(true);
+  assertEquals(leadersOf(cluster), [2, 2, 2]);
+  slowId = 2;
   await advance(true);
   assertEquals(leadersOf(cluster), [1, 1, 2]);
   work.stop();

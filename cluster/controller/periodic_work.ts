@@ -5,18 +5,17 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { RaftListener } from "../../raft/raft_listener.ts";
 import type { Controller } from "./controller.ts";
-import { type ControllerContext, isNotController } from "./operation.ts";
-import {
-  type Elections,
-  electPreferredLeaders,
-  electUncleanLeaders,
-  isUnfinished,
-} from "./periodic_elections.ts";
+import { isNotController } from "./operation.ts";
+import { electPreferredLeaders, electUncleanLeaders, isUnfinished } from "./periodic_elections.ts";
 import { CLEANUP_CHECK_MS, ReassignmentCleanup } from "./reassignment_cleanup.ts";
 import { heartbeatIntervalMs, writesToStore } from "./topic_tiering.ts";
 
+type PeriodicElections = typeof electPreferredLeaders;
+
 export interface PeriodicWorkOptions {
   readonly controller: Pick<Controller, "submit" | "inspect" | "isActive">;
+  /** Whether leaderships may return to their preferred broker yet. */
+  readonly allowsReturn: (brokerId: number) => boolean;
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -33,7 +32,7 @@ export class PeriodicWork implements RaftListener {
     this.stop();
     const { controller, config, clock } = this.options;
     if (!controller.isActive) return;
-    const schedule = (periodMs: number, work: (context: ControllerContext) => Elections) =>
+    const schedule = (periodMs: number, work: PeriodicElections) =>
       every(clock, periodMs, () => void this.runElections(work));
     const cleanup = new ReassignmentCleanup();
     const timers = [
@@ -67,12 +66,12 @@ export class PeriodicWork implements RaftListener {
     }
   }
 
-  private async runElections(elections: (context: ControllerContext) => Elections): Promise<void> {
-    const { controller, logger } = this.options;
+  private async runElections(elections: PeriodicElections): Promise<void> {
+    const { controller, logger, allowsReturn } = this.options;
     try {
       let elected: number;
       do {
-        elected = await controller.submit(elections);
+        elected = await controller.submit((context) => elections(context, allowsReturn));
         if (elected > 0) {
           logger.info("elected partition leaders", { elections: elections.name, elected });
         }

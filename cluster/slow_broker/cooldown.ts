@@ -16,6 +16,12 @@ const CALM_MS = 30_000;
 /** Delays that continue for this long after a failover count as a new fault. */
 const AFTERMATH_MS_MAX = 300_000;
 
+/**
+ * A slow broker's leaderships return no sooner than this. A slow outbound link shows only while the broker
+ * leads, so an early return would be a trial that costs two more moves.
+ */
+const RETURN_DELAY_MS = 60_000;
+
 /** The time after an early move or a fence, until the other brokers are calm. */
 interface Aftermath {
   /** The brokers whose faults were known before the move, and so cannot be its effect. */
@@ -27,10 +33,22 @@ interface Aftermath {
 export class Cooldown {
   private settledMs = -Infinity;
   private aftermath: Aftermath | null = null;
+  /** At most one per broker. */
+  private readonly handoverMs = new Map<number, number>();
 
   /** Whether the controller may act against a broker before a timeout of Kafka's does. */
   allows(brokerId: number, nowMs: number): boolean {
     return this.aftermathAt(nowMs)?.faultyIds.has(brokerId) ?? nowMs >= this.settledMs;
+  }
+
+  /** Whether a periodic election may return leaderships to a broker. */
+  allowsReturn(brokerId: number, nowMs: number): boolean {
+    return nowMs - (this.handoverMs.get(brokerId) ?? -Infinity) >= RETURN_DELAY_MS;
+  }
+
+  /** Records that a slow broker has lost leaderships. */
+  onHandover(brokerId: number, nowMs: number): void {
+    this.handoverMs.set(brokerId, nowMs);
   }
 
   /** Records changes of leader, whatever their cause. */

@@ -83,8 +83,10 @@ export class SlowBrokerDetector {
     return this.decision?.losesLeadership ?? false;
   }
 
-  onLeadershipMoved(id: number): void {
-    if (this.decision?.id === id) this.decision.hasLostLeadership = true;
+  onLeadershipMoved(id: number, nowMs: number): void {
+    if (this.decision?.id !== id) return;
+    this.decision.hasLostLeadership = true;
+    if (this.decision.losesLeadership) this.cooldown.onHandover(id, nowMs);
   }
 
   describe(nowMs: number): Omit<SlowBroker, "isDemoted"> | null {

@@ -76,6 +76,11 @@ export class SlowBrokerManager implements RaftListener {
     return isHealthy || !this.options.config.boolean(DEMOTION_KEY);
   }
 
+  /** Whether a periodic election may return leaderships to a broker. An operator's election need not wait. */
+  allowsReturn(id: number): boolean {
+    return this.detector.cooldown.allowsReturn(id, this.options.clock.monotonic());
+  }
+
   /** A new controller decides again from the next reports. */
   handleLeaderChange(): void {
     this.stop();
@@ -148,7 +153,7 @@ export class SlowBrokerManager implements RaftListener {
         const fields = { broker: action.brokerId, partitions: names.length, example: names[0] };
         if (action instanceof Bypass) logger.warn("bypassed an unresponsive broker", fields);
         else {
-          detector.onLeadershipMoved(action.brokerId);
+          detector.onLeadershipMoved(action.brokerId, clock.monotonic());
           logger.warn("moved leadership away from a slow broker", fields);
         }
       }

@@ -109,6 +109,17 @@ Deno.test("slow leader: loses the partitions whose ISR can spare it, until it is
   assertEquals(leaders(), { spare: 1, pair: 1, strict: 1 });
 });
 
+Deno.test("slow leader: periodic elections may return its partitions a minute after the move", async () => {
+  const fixture = new Fixture();
+  fixture.cluster.createTopic("t", [[1, 2, 3]]);
+  const allowed = () => [1, 2, 3].filter((id) => fixture.manager.allowsReturn(id));
+  await fixture.run(SLOW_LEADER);
+  await fixture.run({}, 58_000);
+  assertEquals(allowed(), [2, 3]);
+  await fixture.run({}, 2_000);
+  assertEquals(allowed(), [1, 2, 3]);
+});
+
 Deno.test("slow leader: loses a partition whose ISR needs it only if a running replica can replace it", async () => {
   for (const isRunning of [true, false]) {
     const fixture = new Fixture();
