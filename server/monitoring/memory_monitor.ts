@@ -28,6 +28,13 @@ const HIGH_CHECKS_MIN = 6;
 const STARTUP_CHECKS = 120;
 const STARTUP_HEAP_SHARE_MAX = 0.5;
 
+/**
+ * Enforcing the producer budget visits every log. While most of the heap is free, the pause between two
+ * passes therefore grows with the number of logs.
+ */
+const ENFORCEMENT_PAUSE_MS_PER_LOG = 0.5;
+const FREE_HEAP_SHARE_MIN = 0.5;
+
 /** While logs are opened, the budget is enforced after each such amount of producer state. */
 const OPENED_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -86,6 +93,7 @@ export class MemoryMonitor {
   private readonly heapWarning: RateLimitedWarning;
   private readonly evictionWarning: RateLimitedWarning;
   private isEnforcing = false;
+  private nextEnforcementMs = -Infinity;
   private openedBytes = 0;
   private startupChecksLeft = STARTUP_CHECKS;
   private highChecks = 0;
@@ -100,15 +108,21 @@ export class MemoryMonitor {
   }
 
   private async check(): Promise<void> {
-    const { scheduler, clock } = this.options;
     const heap = this.options.heap();
     this.highChecks = heap.usedBytes > heap.limitBytes * HEAP_SHARE_MAX ? this.highChecks + 1 : 0;
     if (this.highChecks >= HIGH_CHECKS_MIN) this.heapWarning.log({ ...heap, remedy: HEAP_REMEDY });
     if (this.startupChecksLeft > 0) this.checkStartup(heap);
-    if (this.isEnforcing) return;
+    const isDue = heap.usedBytes > heap.limitBytes * (1 - FREE_HEAP_SHARE_MIN) ||
+      this.options.clock.monotonic() >= this.nextEnforcementMs;
+    if (isDue && !this.isEnforcing) await this.enforceBudget(heap.limitBytes);
+  }
+
+  private async enforceBudget(limitBytes: number): Promise<void> {
+    const { scheduler, clock } = this.options;
     const tables = this.options.tables();
+    this.nextEnforcementMs = clock.monotonic() + tables.length * ENFORCEMENT_PAUSE_MS_PER_LOG;
     this.isEnforcing = true;
-    await scheduler.run(enforceProducerBudget(tables, heap.limitBytes));
+    await scheduler.run(enforceProducerBudget(tables, limitBytes));
     this.isEnforcing = false;
     const producers = sumOf(tables, (table) => table.takeEvictedCount());
     if (producers === 0) return;

@@ -1,9 +1,10 @@
 import { Scheduler } from "../../lib/async/scheduler.ts";
+import { runToCompletion } from "../../lib/async/steps.ts";
 import { isFilling } from "../../lib/budget_usage.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { PACKED_BYTES_MAX, type ProducerTable } from "../../storage/producer/producer_table.ts";
+import { PACKED_BYTES_MAX, ProducerTable } from "../../storage/producer/producer_table.ts";
 import { MemoryMonitor, memoryProblems } from "./memory_monitor.ts";
 
 Deno.test("MemoryMonitor reports a heap that stays almost full, but not a brief peak", () => {
@@ -45,4 +46,32 @@ Deno.test("MemoryMonitor reports the producers of the node and of its fullest pa
   assertEquals(filling(0.6, 0.6), []);
   assertEquals(filling(0.6, 0.6, 0.6), ["producers"]);
   assertEquals(filling(0.1, 0.7), ["producers_per_partition"]);
+});
+
+Deno.test("MemoryMonitor visits many logs less often, unless the heap is filling up", async () => {
+  const cases = [
+    { logs: 100, usedBytes: 10, passes: 40 },
+    { logs: 20_000, usedBytes: 10, passes: 2 },
+    { logs: 20_000, usedBytes: 60, passes: 40 },
+  ];
+  for (const { logs, usedBytes, passes } of cases) {
+    const clock = new ManualClock();
+    let visits = 0;
+    const monitor = new MemoryMonitor({
+      tables: () => {
+        visits++;
+        return Array(logs).fill(new ProducerTable());
+      },
+      heap: () => ({ usedBytes, limitBytes: 100 }),
+      scheduler: { run: runToCompletion },
+      clock,
+      logger: new LogRecorder(),
+    });
+    for (let check = 0; check < 40; check++) {
+      clock.advance(500);
+      await Promise.resolve();
+    }
+    monitor.stop();
+    assertEquals(visits, passes);
+  }
 });
