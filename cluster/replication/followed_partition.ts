@@ -22,8 +22,6 @@ export class FollowedPartition {
   durableStartOffset = 0;
   /** From the leader's last response. It is -1 before the first one, and after an error. */
   leaderHighWatermark = -1;
-  /** When the latest records were requested, if the leader offered a move with them (ADR 69). */
-  moveOfferedMs = -Infinity;
   /** The number of backoffs since the last successful fetch. */
   retries = 0;
   /** The sequence number of the last request that included this partition. */

@@ -26,7 +26,7 @@ import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { FetchDelay } from "../slow_broker/fetch_delay.ts";
-import { RECENT_WRITE_MS } from "../slow_broker/rules.ts";
+import { RecentPartitions } from "../slow_broker/recent_partitions.ts";
 import { Backoff, Backoffs } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStartOffset, hasUnverifiableRecords, truncationOffset } from "./follower_log.ts";
@@ -110,6 +110,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   private readonly pendingStarts = new Set<FollowedPartition>();
   private readonly warning: RateLimitedWarning;
   readonly fetchDelay = new FetchDelay();
+  /** The partitions whose latest records came with the offer of a move, timed from their request (ADR 69). */
+  readonly offers = new RecentPartitions();
 
   constructor(private readonly options: ReplicaFetcherOptions) {
     const { clock, logger, config } = options;
@@ -139,6 +141,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     if (followed === undefined) return;
     this.followed.delete(partition);
     if (this.followed.size === 0) this.fetchDelay.reset();
+    this.offers.delete(partition);
     this.delayed.delete(followed);
     this.unwritten.delete(followed);
     this.pendingStarts.delete(followed);
@@ -166,12 +169,6 @@ export class ReplicaFetcher implements PartitionWatcher {
     // A lag of 0 is trusted only for a fetching ISR member, because the known high watermark may be outdated.
     const isInIsr = partition.image!.isr.includes(this.options.nodeId);
     return isInIsr && !this.delayed.has(followed) ? 0 : null;
-  }
-
-  /** Whether the leader has offered a move of the partition with its latest records, and recently. */
-  isMoveOffered(partition: Partition): boolean {
-    const offeredMs = this.followed.get(partition)?.moveOfferedMs ?? -Infinity;
-    return this.options.clock.monotonic() - offeredMs < RECENT_WRITE_MS;
   }
 
   private isFollowing(followed: FollowedPartition): boolean {
@@ -416,7 +413,7 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       const hasGrown = partition.appendFetched(data);
       if (log.logStartOffset !== followed.durableStartOffset) this.pendingStarts.add(followed);
-      if (hasGrown) this.onGrown(followed, data);
+      if (hasGrown) this.onGrown(partition, data);
       else if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       if (this.isThrottled(followed)) this.pauseWhileThrottled(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);
@@ -426,10 +423,10 @@ export class ReplicaFetcher implements PartitionWatcher {
     }
   }
 
-  private onGrown(followed: FollowedPartition, { unknownTaggedFields }: PartitionData): void {
-    this.unflushed.add(followed.partition);
-    const isOffered = hasMovableMark(unknownTaggedFields);
-    followed.moveOfferedMs = isOffered ? this.requestedMs : -Infinity;
+  private onGrown(partition: Partition, { unknownTaggedFields }: PartitionData): void {
+    this.unflushed.add(partition);
+    if (hasMovableMark(unknownTaggedFields)) this.offers.add(partition, this.requestedMs);
+    else this.offers.delete(partition);
   }
 
   private isThrottled({ partition, leaderHighWatermark }: FollowedPartition): boolean {

@@ -76,9 +76,8 @@ export class ReplicaFetchers {
     return slow;
   }
 
-  /** See `ReplicaFetcher.isMoveOffered`. */
-  isMoveOffered(partition: Partition): boolean {
-    return this.sources.get(partition)?.isMoveOffered(partition) ?? false;
+  offeredBy(leaderId: number): Iterable<Partition> {
+    return this.fetchers.get(leaderId)?.offers.at(this.options.clock.monotonic()) ?? [];
   }
 
   private fetcherOf(leaderId: number): ReplicaFetcher {

@@ -311,6 +311,7 @@ export class Replication implements PartitionHost {
   remove(partition: Partition): void {
     partition.markRemoved();
     this.fetchers.remove(partition);
+    this.waits.remove(partition);
     this.comparison.remove(partition);
   }
 

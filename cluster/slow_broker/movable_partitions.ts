@@ -13,8 +13,8 @@ const FOLLOWED_PARTITIONS_MAX = 10_000;
 /** What this node has observed of the leaders that it follows. */
 export interface FollowedLeaders {
   slowLeaders(): SlowLeader[];
-  /** Whether the partition's leader has recently offered to be replaced early. */
-  isMoveOffered(partition: Partition): boolean;
+  /** Returns the partitions in which a leader has recently offered to be replaced early. */
+  offeredBy(leaderId: number): Iterable<Partition>;
 }
 
 export interface LocalReplicas {
@@ -26,6 +26,8 @@ export interface LocalReplicas {
 export interface Evidence {
   /** The led partitions in which writes are delayed. */
   readonly delayed: readonly Partition[];
+  /** The led partitions that have recently been written. */
+  readonly written: Iterable<Partition>;
   readonly slowLeaders: readonly SlowLeader[];
   /** The controller's decision. */
   readonly slowBroker: SlowBroker | null;
@@ -37,13 +39,14 @@ export function describePartition({ topicId, index, leaderEpoch }: Partition): R
 
 /** A leader that may be the slow one offers all that it can, because it cannot see writes wait on its inbound link. */
 function* offerMoves(
-  { delayed, slowBroker }: Evidence,
+  { delayed, written, slowBroker }: Evidence,
   { nodeId, partitions }: LocalReplicas,
 ): Steps<ReportedPartition[]> {
   const isAnotherSlow = slowBroker !== null && slowBroker.id !== nodeId;
   const isUnreachable = !isAnotherSlow && slowBroker?.hasBrokenLink === true;
   const offered = new Map<Partition, ReportedPartition>();
-  for (const candidates of isAnotherSlow ? [delayed] : [delayed, partitions()]) {
+  const others = isUnreachable ? partitions() : written;
+  for (const candidates of isAnotherSlow ? [delayed] : [delayed, others]) {
     for (const partition of candidates) {
       if (offered.size === LED_PARTITIONS_MAX) break;
       if (partition.offerMove(isUnreachable)) offered.set(partition, describePartition(partition));
@@ -55,16 +58,15 @@ function* offerMoves(
 
 function* repeatOffers(
   { slowLeaders }: Evidence,
-  { partitions, leaders }: LocalReplicas,
+  { leaders }: LocalReplicas,
 ): Steps<ReportedPartition[]> {
-  const silentIds = slowLeaders.filter(({ isSilent }) => isSilent).map(({ brokerId }) => brokerId);
-  if (silentIds.length === 0) return [];
   const offered: ReportedPartition[] = [];
-  for (const partition of partitions()) {
-    if (offered.length === FOLLOWED_PARTITIONS_MAX) break;
-    const isOffered = silentIds.includes(partition.leaderId) && leaders.isMoveOffered(partition);
-    if (isOffered) offered.push(describePartition(partition));
-    yield;
+  for (const { brokerId } of slowLeaders.filter(({ isSilent }) => isSilent)) {
+    for (const partition of leaders.offeredBy(brokerId)) {
+      if (offered.length === FOLLOWED_PARTITIONS_MAX) break;
+      offered.push(describePartition(partition));
+      yield;
+    }
   }
   return offered;
 }

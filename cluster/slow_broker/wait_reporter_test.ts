@@ -43,6 +43,8 @@ class Fixture {
   roundTripMs = 0;
   isFetching = true;
   sweeps = 0;
+  /** How often all local partitions were listed. */
+  scans = 0;
   slowLeaders: SlowLeader[] = [];
   partitionCount = 1;
 
@@ -56,8 +58,14 @@ class Fixture {
       logger: silentLog,
       scheduler: new Scheduler(clock, inNextIteration),
       links: { unreachableBrokers: () => this.unreachable, roundTripMs: () => this.roundTripMs },
-      leaders: { slowLeaders: () => this.slowLeaders, isMoveOffered: () => true },
-      partitions: () => [partition],
+      leaders: {
+        slowLeaders: () => this.slowLeaders,
+        offeredBy: (id) => id === partition.leaderId ? [partition] : [],
+      },
+      partitions: () => {
+        this.scans++;
+        return [partition];
+      },
       partitionCount: () => this.partitionCount,
       isFetching: () => this.isFetching,
       lastProgressMs: (id) => host.lastProgressMs.get(id) ?? -Infinity,
@@ -181,6 +189,7 @@ Deno.test("WaitReporter: a slow leader lists a partition for ten seconds after a
     assertEquals(fixture.reports.at(-1)!.movablePartitions.length, slowId === 1 ? 1 : 0);
     await fixture.advance(1_000);
     assertEquals(fixture.reports.at(-1)!.movablePartitions, []);
+    assertEquals(fixture.scans, 0, "idle partitions cost nothing");
   }
 });
 

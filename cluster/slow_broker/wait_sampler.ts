@@ -7,6 +7,7 @@ import type { Wait } from "../../protocol/wait_report.ts";
 import type { Partition } from "../replicas/partition.ts";
 import type { Follower } from "../replication/follower.ts";
 import type { Leadership } from "../replication/leadership.ts";
+import { RecentPartitions } from "./recent_partitions.ts";
 import { DELAYED_MS, isNegligible } from "./rules.ts";
 import { TICK_MS } from "./wait_timer.ts";
 
@@ -54,12 +55,15 @@ export class WaitSampler {
   private slot = 0;
   /** The partitions that had a delayed write in the last tick. */
   delayedPartitions: readonly Partition[] = [];
+  /** A write to a partition that is not being sampled adds it again, so this lacks none. */
+  readonly written = new RecentPartitions();
 
   constructor(private readonly options: WaitSamplerOptions) {}
 
   /** Starts sampling a partition, until its records are replicated. */
-  add(partition: Partition): void {
+  add(partition: Partition, nowMs: number): void {
     this.partitions.push(partition);
+    this.written.add(partition, nowMs);
   }
 
   get hasPartitions(): boolean {
@@ -84,14 +88,14 @@ export class WaitSampler {
     });
   }
 
-  *tick(): Steps<void> {
+  *tick(nowMs: number): Steps<void> {
     this.advanceWindow();
     const due = this.partitions;
     const delayed: Partition[] = [];
     this.partitions = [];
     for (const partition of due) {
       if (partition.tickWaits()) {
-        this.partitions.push(partition);
+        this.add(partition, nowMs);
         const isDelayed = this.sample(partition, partition.leadership!);
         if (isDelayed && delayed.length < DELAYED_PARTITIONS_MAX) delayed.push(partition);
       }
