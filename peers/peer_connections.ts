@@ -144,13 +144,14 @@ export class PeerConnections {
    * Sends a request with the latest version that both nodes support. Rejects with UNSUPPORTED_VERSION
    * if that version lacks a field that is set, with `PeerUnreachableError` if the connection fails or
    * cannot be opened, and otherwise with the connection's error. If `failFast` is set, the read
-   * timeout applies.
+   * timeout applies, extended by `graceMs`.
    */
   async request<Q extends Fields, S extends Fields>(
     to: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
     failFast = FAIL_FAST_APIS.has(api.key),
+    graceMs = 0,
   ): Promise<Decoded<Message<S>>> {
     const link = this.linkTo(to, api);
     const { clock, healthOf } = this.options;
@@ -171,7 +172,7 @@ export class PeerConnections {
         ? API_VERSIONS_VERSION
         : Math.min(latest, link.versions!.get(api.key) ?? latest);
       const request = isProbe ? { ...SOFTWARE, ...body } : body;
-      const response = await connection.request(api, version, request, readTimeoutMs);
+      const response = await connection.request(api, version, request, readTimeoutMs + graceMs);
       const elapsedMs = clock.monotonic() - startMs;
       // A node that is always slow keeps its longer timeout, or every other request would reconnect.
       const neededMs = Math.min(link.readTimeoutMs, 2 * elapsedMs);

@@ -161,6 +161,18 @@ Deno.test("PeerConnections: a read timeout replaces the connection and doubles t
   peers.close();
 });
 
+Deno.test("PeerConnections: a grace period extends the read timeout, but does not double with it", async () => {
+  const { opened, peers } = testPeers();
+  for (const readTimeoutMs of [6000, 7000]) {
+    const response = peers.request(2, Fetch, {}, true, 5000);
+    await nextTick();
+    assertEquals(opened.at(-1)!.readTimeoutMs, [readTimeoutMs]);
+    opened.at(-1)!.close(new ReadTimeoutError("no data received"));
+    await assertRejects(() => response, PeerUnreachableError);
+  }
+  peers.close();
+});
+
 Deno.test("PeerConnections: a request that is unsafe to retry has no read timeout", async () => {
   const { opened, peers } = testPeers();
   const response = peers.request(2, Envelope, {});

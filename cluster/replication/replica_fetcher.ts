@@ -125,6 +125,10 @@ export class ReplicaFetcher implements PartitionWatcher {
     );
   }
 
+  get partitionCount(): number {
+    return this.followed.size;
+  }
+
   /** Starts fetching a partition in its current leader epoch, after any truncation in progress. */
   follow(partition: Partition): void {
     const { leaderEpoch } = partition;

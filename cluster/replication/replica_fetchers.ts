@@ -9,6 +9,12 @@ import type { Partition } from "../replicas/partition.ts";
 import { FollowerChecks, type FollowerChecksOptions } from "./follower_checks.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica_fetcher.ts";
 
+/**
+ * A reconnect restarts the fetch session, which costs both brokers time for every partition. So a fetcher waits
+ * longer for a silent leader the more it follows, or each restart would stall a busy leader again.
+ */
+const READ_GRACE_MS_PER_PARTITION = 1;
+
 export interface ReplicaFetchersOptions
   extends Omit<ReplicaFetcherOptions, "leaderId" | "send" | "checks">, FollowerChecksOptions {
   /** Connections to the other brokers. */
@@ -81,17 +87,16 @@ export class ReplicaFetchers {
   }
 
   private fetcherOf(leaderId: number): ReplicaFetcher {
-    let fetcher = this.fetchers.get(leaderId);
-    if (fetcher === undefined) {
-      const { brokers } = this.options;
-      fetcher = new ReplicaFetcher({
-        ...this.options,
-        leaderId,
-        checks: this.checks,
-        send: (api, body) => brokers.request(leaderId, api, body),
-      });
-      this.fetchers.set(leaderId, fetcher);
-    }
+    const existing = this.fetchers.get(leaderId);
+    if (existing !== undefined) return existing;
+    const graceMs = () => fetcher.partitionCount * READ_GRACE_MS_PER_PARTITION;
+    const fetcher: ReplicaFetcher = new ReplicaFetcher({
+      ...this.options,
+      leaderId,
+      checks: this.checks,
+      send: (api, body) => this.options.brokers.request(leaderId, api, body, true, graceMs()),
+    });
+    this.fetchers.set(leaderId, fetcher);
     return fetcher;
   }
 

@@ -63,6 +63,15 @@ Deno.test("ReplicaFetchers: a partition is fetched only from its current leader,
   );
 });
 
+Deno.test("ReplicaFetchers: the read timeout grows with the partitions that a reconnect would fetch again", async () => {
+  const follower = new TestFollower();
+  for (const leader of [2, 2, 3]) {
+    follower.fetchers.update(follower.open({ image: ledBy(leader, 0) }));
+  }
+  await fetchedPartitions(follower);
+  assertEquals(follower.fetches.map(({ leader, graceMs }) => [leader, graceMs]), [[2, 2], [3, 1]]);
+});
+
 Deno.test("ReplicaFetchers: the maximum lag is 0 only if the follower is fetching and in the ISR", async () => {
   const follower = new TestFollower();
   const partition = follower.open({ image: ledBy(NO_LEADER, 0) });

@@ -42,6 +42,8 @@ export type PartitionData = Partial<
 interface PendingFetch {
   readonly leader: number;
   readonly request: FetchRequest;
+  /** The extension of the read timeout. */
+  readonly graceMs: number;
   respond(partitions?: readonly PartitionData[], fields?: Response): void;
   fail(): void;
 }
@@ -114,9 +116,9 @@ export class TestFollower {
       throttle: new ReplicationThrottle("follower", node, () => EMPTY_IMAGE),
       alterPartition: (request) => Promise.resolve(this.alterPartition(request)),
       brokers: {
-        request: (leader, { key }, body) =>
+        request: (leader, { key }, body, _failFast, graceMs) =>
           (key === Fetch.key
-            ? this.fetch(leader, body as never)
+            ? this.fetch(leader, body as never, graceMs)
             : this.listOffsets(body as never)) as never,
       },
     };
@@ -131,7 +133,7 @@ export class TestFollower {
     return requestOf(AlterPartitionResponse, { topics: [{ topicId, partitions }] });
   }
 
-  private fetch(leader: number, request: FetchRequest): Promise<unknown> {
+  private fetch(leader: number, request: FetchRequest, graceMs = 0): Promise<unknown> {
     if (request.sessionEpoch === 0) this.session = {};
     for (const index of request.forgottenTopicsData[0]?.partitions ?? []) {
       delete this.session[index];
@@ -143,6 +145,7 @@ export class TestFollower {
     this.fetches.push({
       leader,
       request,
+      graceMs,
       respond: (data = [], fields) => {
         const partitions = data.map((each) => ({ logStartOffset: 0, ...each }));
         const responses = [{ topicId: TEST_TOPIC_ID, partitions }];
