@@ -10,10 +10,13 @@ import { FollowerChecks, type FollowerChecksOptions } from "./follower_checks.ts
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica_fetcher.ts";
 
 /**
- * A reconnect restarts the fetch session, which costs both brokers time for every partition. So a fetcher waits
- * longer for a silent leader the more it follows, or each restart would stall a busy leader again.
+ * A reconnect restarts the fetch session, which costs both brokers time for every partition. So the read timeout
+ * grows with a fetcher's partitions, or each restart would stall a busy leader again.
  */
 const READ_GRACE_MS_PER_PARTITION = 1;
+
+/** A dead connection must be replaced well within `replica.lag.time.max.ms`. */
+const READ_GRACE_MS_MAX = 10_000;
 
 export interface ReplicaFetchersOptions
   extends Omit<ReplicaFetcherOptions, "leaderId" | "send" | "checks">, FollowerChecksOptions {
@@ -89,7 +92,8 @@ export class ReplicaFetchers {
   private fetcherOf(leaderId: number): ReplicaFetcher {
     const existing = this.fetchers.get(leaderId);
     if (existing !== undefined) return existing;
-    const graceMs = () => fetcher.partitionCount * READ_GRACE_MS_PER_PARTITION;
+    const graceMs = () =>
+      Math.min(fetcher.partitionCount * READ_GRACE_MS_PER_PARTITION, READ_GRACE_MS_MAX);
     const fetcher: ReplicaFetcher = new ReplicaFetcher({
       ...this.options,
       leaderId,

@@ -20,7 +20,7 @@ const AFTERMATH_MS_MAX = 300_000;
  * A slow broker's leaderships return no sooner than this. A slow outbound link shows only while the broker
  * leads, so an early return would be a trial that costs two more moves.
  */
-const RETURN_DELAY_MS = 60_000;
+export const RETURN_DELAY_MS = 60_000;
 
 /** The time after an early move or a fence, until the other brokers are calm. */
 interface Aftermath {
@@ -46,7 +46,7 @@ export class Cooldown {
     return nowMs - (this.handoverMs.get(brokerId) ?? -Infinity) >= RETURN_DELAY_MS;
   }
 
-  /** Records that a slow broker has lost leaderships. */
+  /** Records that a slow or unreachable broker has lost leaderships. */
   onHandover(brokerId: number, nowMs: number): void {
     this.handoverMs.set(brokerId, nowMs);
   }

@@ -64,7 +64,7 @@ function* repeatOffers(
   for (const { brokerId } of slowLeaders.filter(({ isSilent }) => isSilent)) {
     for (const partition of leaders.offeredBy(brokerId)) {
       if (offered.length === FOLLOWED_PARTITIONS_MAX) break;
-      offered.push(describePartition(partition));
+      if (partition.leaderId === brokerId) offered.push(describePartition(partition));
       yield;
     }
   }

@@ -84,9 +84,8 @@ export class SlowBrokerDetector {
   }
 
   onLeadershipMoved(id: number, nowMs: number): void {
-    if (this.decision?.id !== id) return;
-    this.decision.hasLostLeadership = true;
-    if (this.decision.losesLeadership) this.cooldown.onHandover(id, nowMs);
+    this.cooldown.onHandover(id, nowMs);
+    if (this.decision?.id === id) this.decision.hasLostLeadership = true;
   }
 
   describe(nowMs: number): Omit<SlowBroker, "isDemoted"> | null {

@@ -55,7 +55,7 @@ export class WaitSampler {
   private slot = 0;
   /** The partitions that had a delayed write in the last tick. */
   delayedPartitions: readonly Partition[] = [];
-  /** A write to a partition that is not being sampled adds it again, so this lacks none. */
+  /** The partitions that were recently sampled, which include all that were recently written. */
   readonly written = new RecentPartitions();
 
   constructor(private readonly options: WaitSamplerOptions) {}

@@ -283,6 +283,7 @@ import "../../../cluster/slow_broker/cooldown.ts";
 import "../../../cluster/slow_broker/fetch_delay.ts";
 import "../../../cluster/slow_broker/movable_partitions.ts";
 import "../../../cluster/slow_broker/partition_waits.ts";
+import "../../../cluster/slow_broker/recent_partitions.ts";
 import "../../../cluster/slow_broker/rules.ts";
 import "../../../cluster/slow_broker/slow_broker_detector.ts";
 import "../../../cluster/slow_broker/slow_links.ts";

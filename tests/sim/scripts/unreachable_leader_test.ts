@@ -1,3 +1,4 @@
+import { RETURN_DELAY_MS } from "../../../cluster/slow_broker/cooldown.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
@@ -36,6 +37,7 @@ for (const action of FIREWALL_ACTIONS) {
           [],
         );
         cluster.network.heal();
+        await cluster.sim.sleep(RETURN_DELAY_MS);
         const isBack = () => topics.every((topic) => cluster.leaderOf(topic) === faulty);
         await cluster.until("leadership returns", isBack);
       }));
