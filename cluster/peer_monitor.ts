@@ -74,7 +74,7 @@ export class PeerMonitor {
   private readonly peers = new Map<number, PeerHealth>();
   private readonly probed = new WeakSet<ListenerHealth>();
   private logged = new Map<string, ObservedProblem>();
-  private readonly cpu = new CpuThrottling();
+  readonly cpu = new CpuThrottling();
   private readonly stopping = new AbortController();
   private readonly timer: Timer;
 

@@ -187,6 +187,10 @@ export class NodePeers implements BrokerLinks {
     return this.monitor?.brokerHealth(brokerId)?.roundTripMs ?? 0;
   }
 
+  coreShare(): number {
+    return this.monitor?.cpu.coreShare ?? 1;
+  }
+
   /** Opens a dedicated connection to a broker, for requests that must not block the shared one. */
   openBroker(address: PeerAddress): Promise<PeerConnection> {
     return this.clientConnections.open(address);

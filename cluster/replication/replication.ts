@@ -44,7 +44,11 @@ const FETCH_WAITS_PER_TIMEOUT = 3;
  */
 const CATCH_UP_PAUSE_MS = 4_000;
 
-const NO_LINKS: BrokerLinks = { unreachableBrokers: () => [], roundTripMs: () => 0 };
+const NO_LINKS: BrokerLinks = {
+  unreachableBrokers: () => [],
+  roundTripMs: () => 0,
+  coreShare: () => 1,
+};
 
 /** Returns the failure detection timeout between leaders and followers. */
 export function brokerFailureTimeoutMs(config: BrokerConfig): number {

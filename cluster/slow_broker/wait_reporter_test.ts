@@ -41,6 +41,7 @@ class Fixture {
   response: WaitResponse | Error | null = NO_DECISION;
   unreachable: number[] = [];
   roundTripMs = 0;
+  coreShare = 1;
   isFetching = true;
   sweeps = 0;
   /** How often all local partitions were listed. */
@@ -57,7 +58,11 @@ class Fixture {
       clock,
       logger: silentLog,
       scheduler: new Scheduler(clock, inNextIteration),
-      links: { unreachableBrokers: () => this.unreachable, roundTripMs: () => this.roundTripMs },
+      links: {
+        unreachableBrokers: () => this.unreachable,
+        roundTripMs: () => this.roundTripMs,
+        coreShare: () => this.coreShare,
+      },
       leaders: {
         slowLeaders: () => this.slowLeaders,
         offeredBy: (id) => id === partition.leaderId ? [partition] : [],
@@ -165,6 +170,16 @@ Deno.test("WaitReporter: the time for which it delays small fetches is not a wai
   fixture.write([]);
   await fixture.advance(2_300);
   assertEquals(fixture.reports, []);
+});
+
+Deno.test("WaitReporter: under a CPU limit, a write is late after proportionally longer", async () => {
+  for (const [coreShare, lateMs] of [[1, 1_000], [0.5, 2_000], [1 / 6, 6_000], [0.01, 11_000]]) {
+    const fixture = new Fixture();
+    fixture.coreShare = coreShare;
+    fixture.write([2]);
+    await fixture.advance(lateMs + TICK_MS);
+    assertEquals(fixture.waits, { 3: 1_000 });
+  }
 });
 
 Deno.test("WaitReporter: a follower that acknowledges other partitions has not stalled", async () => {

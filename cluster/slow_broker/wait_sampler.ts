@@ -25,7 +25,7 @@ const DELAYED_PARTITIONS_MAX = 1_000;
 
 export interface WaitSamplerOptions {
   readonly nodeId: number;
-  /** Returns the part of every wait for a follower that its distance and the configs explain. */
+  /** Returns the part of every wait for a follower that its distance, the configs and a CPU limit explain. */
   readonly distanceMs: (brokerId: number) => number;
   /** Whether the broker has recently fetched anything from this one. */
   readonly isFetching: (brokerId: number) => boolean;

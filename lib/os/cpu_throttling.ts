@@ -25,6 +25,11 @@ export class CpuThrottling {
 
   constructor(private readonly read: (path: string) => string | null = readProcFile) {}
 
+  /** The limit at the last sample, or 1 if there was none below one core. */
+  get coreShare(): number {
+    return this.lastLimit?.cores ?? 1;
+  }
+
   /** Call it periodically. */
   sample(nowMs: number): void {
     const elapsedMs = nowMs - this.lastSampleMs;

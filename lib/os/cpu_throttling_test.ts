@@ -35,6 +35,7 @@ Deno.test("CpuThrottling reports a limit below one core while it is reached ofte
         const isReported = quota === "10000" && ratio !== null;
         const expected = isReported ? { cores: 0.1, ratio, sinceMs: 10_000 } : null;
         assertEquals(throttling.current, expected, `quota ${quota}: ${reason}`);
+        assertEquals(throttling.coreShare, quota === "10000" ? 0.1 : 1);
       }
     }
   }
