@@ -7,16 +7,25 @@ const v8 = require("node:v8");
 
 const { NODE_OPTIONS, DENO_V8_FLAGS, SOAK_PROBES } = process.env;
 
+/** Two collections in a row could block a broker on a busy machine for long enough to demote it. */
+const COLLECTION_GAP_MS = 300;
+
+/** Returns for how long it has blocked the process. */
+function collectGarbage() {
+  const startMs = performance.now();
+  globalThis.gc();
+  return Math.round(performance.now() - startMs);
+}
+
 /** The harness leaves a request in `PID.request`, sends the signal, and waits for `PID.json`. */
-function respond() {
+async function respond() {
   const path = `${SOAK_PROBES}/${Deno.pid}`;
   const { snapshot, leakBytes } = JSON.parse(Deno.readTextFileSync(`${path}.request`));
   if (leakBytes > 0) (globalThis.plantedLeak ??= []).push(new Array(leakBytes / 8).fill(0.5));
-  const startMs = performance.now();
+  const firstPauseMs = collectGarbage();
+  await new Promise((resolve) => setTimeout(resolve, COLLECTION_GAP_MS));
   // The second collection waits until the buffers that the first one found are freed.
-  globalThis.gc();
-  globalThis.gc();
-  const pauseMs = Math.round(performance.now() - startMs);
+  const pauseMs = Math.max(firstPauseMs, collectGarbage());
   // V8 optimizes rarely called functions for hours. Their code and its metadata are in these spaces.
   const heapBytes = v8.getHeapSpaceStatistics()
     .filter((space) => !/code|trusted/.test(space.space_name))
