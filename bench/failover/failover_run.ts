@@ -1,4 +1,5 @@
 /** Applies the steps to one cluster, and waits after each until the cluster has settled. */
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { sleep } from "../../tests/support/sleep.ts";
 import { addTopics, type NewTopic } from "../../tests/support/topics.ts";
 import { activeControllerOf, findProblem, viewOf } from "../faults/cluster_state.ts";
@@ -65,7 +66,11 @@ export class FailoverRun {
     await cluster.requireStartup(() => findProblem(cluster, []));
     using client = cluster.createClient(REQUEST_TIMEOUT_MS);
     for (const topics of [...this.idleTopics.map((topic) => [topic]), WORKLOAD.topics]) {
-      await addTopics(client, topics);
+      await addTopics(client, topics).catch((error) => {
+        // The client repeats a request that has timed out, and the first may have succeeded.
+        const exists = error instanceof KafkaError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS;
+        if (!exists) throw error;
+      });
       await cluster.requireStartup(() => findProblem(cluster, topics.map(({ name }) => name)));
     }
     cluster.log("created the topics");
