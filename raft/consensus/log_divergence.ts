@@ -21,7 +21,11 @@ export function validateFetchOffset(
   return isConsistent ? { kind: "records", offset: fetchOffset } : { kind: "diverging", end };
 }
 
-/** Returns the offset to which a follower truncates, given the diverging epoch from the leader. */
-export function truncationOffset(log: QuorumLog, end: LogEnd): number {
-  return Math.min(log.endOffsetForEpoch(end.epoch).endOffset, end.endOffset);
+/**
+ * Returns the offset to which a follower truncates, given the diverging epoch from the leader. If the
+ * follower lacks that epoch, its end may be inside a local batch. The next fetch then compares the earlier epoch.
+ */
+export function truncationOffset(log: Pick<QuorumLog, "endOffsetForEpoch">, end: LogEnd): number {
+  const own = log.endOffsetForEpoch(end.epoch);
+  return own.epoch < end.epoch ? own.endOffset : Math.min(own.endOffset, end.endOffset);
 }

@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { seeds } from "../../lib/testing/runs.ts";
@@ -7,6 +7,7 @@ import { encodeBytes } from "../../protocol/codec/codec.ts";
 import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { truncationOffset } from "../consensus/log_divergence.ts";
 import { VoterHistory } from "./voter_history.ts";
 import { leaderChangeBatch } from "./control_batch.ts";
 import { CHECKPOINT_FILE } from "./replica_checkpoint.ts";
@@ -41,6 +42,40 @@ Deno.test("metadata log: an epoch ends at the start offset of the next", () => {
     [4, 6],
   ]);
   log.abandon();
+});
+
+Deno.test("metadata log: a follower truncates only between its batches, and ends with the leader's prefix", () => {
+  const record = { value: new Uint8Array(1), timestamp: 0 };
+  const logWith = (batches: readonly (readonly [epoch: number, records: number])[]): RaftLog => {
+    const log = logOf(new MemoryFiles());
+    for (const [leaderEpoch, records] of batches) {
+      log.append(
+        buildBatch(Array(records).fill(record), { baseOffset: log.endOffset, leaderEpoch }),
+      );
+    }
+    return log;
+  };
+  for (const seed of seeds(200)) {
+    const random = new SeededRandom(seed);
+    const size = () => 1 + random.below(4);
+    const shared = [[1, size()], [2, size()]] as const;
+    // After the shared batches, each epoch has reached only one of the two logs.
+    const later = Map.groupBy([2, 3, 4, 5, 6, 7], () => random.below(2));
+    const [own, other] = [0, 1].map((side) =>
+      (later.get(side) ?? []).map((epoch) => [epoch, size()] as const)
+    );
+    const leader = logWith([...shared, ...other]);
+    let batches = [...shared, ...own];
+    while (batches.length > shared.length) {
+      const follower = logWith(batches);
+      const offset = truncationOffset(follower, leader.endOffsetForEpoch(follower.lastEpoch));
+      const kept = follower.undeliveredBatches.findIndex(({ baseOffset }) => baseOffset === offset);
+      follower.abandon();
+      assert(kept >= shared.length, `seed ${seed}: offset ${offset} starts no diverging batch`);
+      batches = batches.slice(0, kept);
+    }
+    leader.abandon();
+  }
 });
 
 Deno.test("metadata log: truncated records stay deleted after a power failure", async () => {
