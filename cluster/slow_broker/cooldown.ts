@@ -8,10 +8,10 @@ const SETTLING_MS_PER_CHANGE = 50;
 const SETTLING_MS_MAX = 60_000;
 
 /**
- * A failover has had no ill effect if the other brokers have delayed nothing for this long. Overloaded
- * brokers can be prompt for several seconds between stalls, so a shorter time would prove nothing.
+ * A failover has had no ill effect if the other brokers have delayed nothing for this long. With a much longer
+ * time, the occasional delays of a busy machine would keep the controller from acting on the next fault.
  */
-const CALM_MS = 30_000;
+const CALM_MS = 10_000;
 
 /** Delays that continue for this long after a failover count as a new fault. */
 const AFTERMATH_MS_MAX = 300_000;

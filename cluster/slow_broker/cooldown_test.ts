@@ -25,8 +25,8 @@ Deno.test("Cooldown: after an early move, only the known faults count until the 
   assertEquals(allowedAt(cooldown, 0), [1]);
   cooldown.onDelay(2, 3, 4_000);
   cooldown.onDelay(2, 1, 8_000);
-  assertEquals(allowedAt(cooldown, 33_999), [1]);
-  assertEquals(allowedAt(cooldown, 34_000), [1, 2, 3]);
+  assertEquals(allowedAt(cooldown, 13_999), [1]);
+  assertEquals(allowedAt(cooldown, 14_000), [1, 2, 3]);
 });
 
 Deno.test("Cooldown: a fault that appears after the first move is not known to the second", () => {
