@@ -5,12 +5,17 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { RaftListener } from "../../raft/raft_listener.ts";
 import type { Controller } from "./controller.ts";
-import { isNotController } from "./operation.ts";
-import { electPreferredLeaders, electUncleanLeaders, isUnfinished } from "./periodic_elections.ts";
+import { type ControllerContext, isNotController } from "./operation.ts";
+import {
+  type Elections,
+  electPreferredLeaders,
+  electUncleanLeaders,
+  isUnfinished,
+} from "./periodic_elections.ts";
 import { CLEANUP_CHECK_MS, ReassignmentCleanup } from "./reassignment_cleanup.ts";
 import { heartbeatIntervalMs, writesToStore } from "./topic_tiering.ts";
 
-type PeriodicElections = typeof electPreferredLeaders;
+type PeriodicElections = (context: ControllerContext) => Elections;
 
 export interface PeriodicWorkOptions {
   readonly controller: Pick<Controller, "submit" | "inspect" | "isActive">;
@@ -30,18 +35,24 @@ export class PeriodicWork implements RaftListener {
   /** Must be called after the controller's own listener. */
   handleLeaderChange(): void {
     this.stop();
-    const { controller, config, clock } = this.options;
+    const { controller, allowsReturn, config, clock } = this.options;
     if (!controller.isActive) return;
-    const schedule = (periodMs: number, work: PeriodicElections) =>
-      every(clock, periodMs, () => void this.runElections(work));
+    const schedule = (periodMs: number, type: string, elections: PeriodicElections) =>
+      every(clock, periodMs, () => void this.runElections(type, elections));
     const cleanup = new ReassignmentCleanup();
     const timers = [
       every(clock, CLEANUP_CHECK_MS, () => void this.runCleanup(cleanup)),
-      schedule(config.number("unclean.leader.election.interval.ms"), electUncleanLeaders),
+      schedule(
+        config.number("unclean.leader.election.interval.ms"),
+        "unclean",
+        electUncleanLeaders,
+      ),
     ];
     if (config.boolean("auto.leader.rebalance.enable")) {
       const periodMs = config.number("leader.imbalance.check.interval.seconds") * 1000;
-      timers.push(schedule(periodMs, electPreferredLeaders));
+      timers.push(
+        schedule(periodMs, "preferred", (context) => electPreferredLeaders(context, allowsReturn)),
+      );
     }
     if (writesToStore(config)) {
       timers.push(every(clock, heartbeatIntervalMs(config) / 2, () => void this.advanceTimeline()));
@@ -66,15 +77,13 @@ export class PeriodicWork implements RaftListener {
     }
   }
 
-  private async runElections(elections: PeriodicElections): Promise<void> {
-    const { controller, logger, allowsReturn } = this.options;
+  private async runElections(type: string, elections: PeriodicElections): Promise<void> {
+    const { controller, logger } = this.options;
     try {
       let elected: number;
       do {
-        elected = await controller.submit((context) => elections(context, allowsReturn));
-        if (elected > 0) {
-          logger.info("elected partition leaders", { elections: elections.name, elected });
-        }
+        elected = await controller.submit(elections);
+        if (elected > 0) logger.info("elected partition leaders", { type, elected });
       } while (isUnfinished(elected) && controller.isActive);
     } catch (error) {
       // If leadership was lost, the next controller runs the elections.
