@@ -36,7 +36,7 @@ export function nodeEndpoint(
 
 export interface LeaderSources {
   readonly image: MetadataImage;
-  readonly replicas: Pick<ReplicaManager, "find">;
+  readonly replicas: Pick<ReplicaManager, "find" | "mayBeIsolated">;
 }
 
 /** Collects the leaders that one response refers to, and their endpoints. */
@@ -48,7 +48,10 @@ export class LeaderHints {
   leaderOf(topic: string, index: number): { leaderId: number; leaderEpoch: number } {
     const { image, replicas } = this.sources;
     const replica = replicas.find(topic, index);
-    const partition = replica?.image ?? partitionOf(image, topic, index);
+    // librdkafka skips its Metadata request after any hint, so an outdated one would keep it here.
+    const partition = replicas.mayBeIsolated
+      ? undefined
+      : replica?.image ?? partitionOf(image, topic, index);
     const known = { leaderId: partition?.leader ?? -1, leaderEpoch: partition?.leaderEpoch ?? -1 };
     const { leaderId, leaderEpoch } = replica?.leadership?.successor ?? known;
     const node = nodeEndpoint(image, leaderId, this.listener);

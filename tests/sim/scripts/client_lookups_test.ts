@@ -1,6 +1,8 @@
-/** What Metadata and FindCoordinator return to third-party clients while a broker is fenced or isolated (ADR 69). */
+/** What third-party clients learn about leaders and coordinators while a broker is fenced or isolated (ADR 69). */
 import { brokerMetadata, unregisterBroker } from "../../../client/admin/brokers.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { errorName } from "../../../protocol/errors.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
@@ -163,6 +165,26 @@ Deno.test("an isolated broker disconnects the clients that look for its successo
       () => !servicesOf(cluster, FAILED).replicas.mayBeIsolated,
     );
     assertEquals(await rejectedLookups(cluster), []);
+  }));
+
+Deno.test("an isolated broker gives no leader hints, which would keep librdkafka from a lookup", () =>
+  ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+    await cluster.createTopic("led");
+    await cluster.createTopic("elsewhere", OTHERS);
+    const { image } = servicesOf(cluster, FAILED);
+    const partitions = [{ partition: 0, partitionMaxBytes: 1000 }];
+    const topics = ["led", "elsewhere"]
+      .map((name) => ({ topicId: image.topicsByName.get(name)!.id, partitions }));
+    using client = await cluster.connect(FAILED);
+    const fetchHints = async () => {
+      const { responses } = await client.request(Fetch, 16, { sessionEpoch: -1, topics });
+      return responses.map(({ partitions: [{ errorCode, currentLeader }] }) =>
+        `${errorName(errorCode)} ${currentLeader.leaderId}`
+      );
+    };
+    cluster.isolateFromPeers(FAILED);
+    await cluster.sim.sleep(SESSION_MS / 2);
+    assertEquals(await fetchHints(), ["NOT_LEADER_OR_FOLLOWER -1", "NOT_LEADER_OR_FOLLOWER -1"]);
   }));
 
 Deno.test("a broker that still replicates keeps its clients if the controllers and a follower are unreachable", () =>
