@@ -105,8 +105,8 @@ export class Controller implements RaftListener {
   private limits = new MetadataLimits();
   private active = false;
   mayLead: MayLead | undefined;
-  /** Called for each appended batch that starts new leader epochs. */
-  onLeadersChanged: ((count: number) => void) | undefined;
+  /** Called for each appended batch that starts new leader epochs, with the leader of each. */
+  onLeadersChanged: ((leaderIds: readonly number[]) => void) | undefined;
   /**
    * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
    */
@@ -221,8 +221,8 @@ export class Controller implements RaftListener {
     const registrationOffsets = withRegistrations(latest.registrationOffsets, records, offset);
     this.uncommitted.push({ image: { ...image, offset }, registrationOffsets });
     this.appendCount++;
-    const leaderChanges = records.filter(changesLeader).length;
-    if (leaderChanges > 0) this.onLeadersChanged?.(leaderChanges);
+    const leaderIds = records.map(newLeaderOf).filter((id) => id !== NO_LEADER_CHANGE);
+    if (leaderIds.length > 0) this.onLeadersChanged?.(leaderIds);
     return this.lastCommit = committed;
   }
 
@@ -383,8 +383,8 @@ export class Controller implements RaftListener {
   }
 }
 
-function changesLeader({ type, data }: MetadataRecord): boolean {
-  return type === "PartitionChangeRecord" && data.leader !== NO_LEADER_CHANGE;
+function newLeaderOf({ type, data }: MetadataRecord): number {
+  return type === "PartitionChangeRecord" ? data.leader : NO_LEADER_CHANGE;
 }
 
 /**

@@ -25,7 +25,7 @@ export const RETURN_DELAY_MS = 60_000;
 /** The time after an early move or a fence, until the other brokers are calm. */
 interface Aftermath {
   /** The brokers whose faults were known before the move, and so cannot be its effect. */
-  readonly faultyIds: ReadonlySet<number>;
+  readonly faultyIds: Set<number>;
   movedMs: number;
   delayedMs: number;
 }
@@ -51,9 +51,11 @@ export class Cooldown {
     this.handoverMs.set(brokerId, nowMs);
   }
 
-  /** Records changes of leader, whatever their cause. */
-  onLeadersChanged(count: number, nowMs: number): void {
-    const settledMs = Math.max(this.settledMs, nowMs) + count * SETTLING_MS_PER_CHANGE;
+  /** Records the new leader of each partition whose leader has changed, whatever the cause. */
+  onLeadersChanged(leaderIds: readonly number[], nowMs: number): void {
+    // A broker that takes over partitions has recovered, and its delays may now be an effect too.
+    for (const id of leaderIds) this.aftermath?.faultyIds.delete(id);
+    const settledMs = Math.max(this.settledMs, nowMs) + leaderIds.length * SETTLING_MS_PER_CHANGE;
     this.settledMs = Math.min(settledMs, nowMs + SETTLING_MS_MAX);
   }
 

@@ -45,8 +45,8 @@ export class SlowBrokerManager implements RaftListener {
   constructor(private readonly options: SlowBrokerManagerOptions) {
     const { controller, clock } = options;
     controller.mayLead = (id, isr) => this.mayLead(id, isr);
-    controller.onLeadersChanged = (count) =>
-      this.detector.cooldown.onLeadersChanged(count, clock.monotonic());
+    controller.onLeadersChanged = (leaderIds) =>
+      this.detector.cooldown.onLeadersChanged(leaderIds, clock.monotonic());
   }
 
   private newDetector(): SlowBrokerDetector {
