@@ -52,6 +52,16 @@ export const HEADLINES: readonly Selection[] = [
       ["Writes within 2 s", FAULTS, "writes within 2 s, default configs"],
       ["Within 5 s, with `flush.messages=1`", FAULTS, "writes within 5 s, flush.messages=1"],
       [
+        "Within 5 s, with librdkafka's default timeouts",
+        FAULTS,
+        "writes within 5 s, librdkafka's default timeouts",
+      ],
+      [
+        "Within 5 s, with Java's default timeouts",
+        FAULTS,
+        "writes within 5 s, Java's default timeouts",
+      ],
+      [
         "Lost, including to retention after a clock step",
         FAULTS,
         "acknowledged records lost or unreadable",
@@ -71,6 +81,13 @@ const DURABLE_ROWS = ["1 partition", "48 partitions", "2000 partitions"].flatMap
     .flatMap((load) => [`${size}, ${load}`, `${size}, ${load}: p99`])
 );
 
+const PAUSE_ROWS = [1, 2.5, 5].flatMap((seconds) =>
+  ["active controller", "other node"].map((role) => `pause of ${seconds} s, ${role}`)
+);
+
+const FAILOVER_ROWS = ["no fault", ...PAUSE_ROWS, "kill, other node"]
+  .flatMap((step) => [`${step}: leader moves`, `${step}: slowest write`]);
+
 /** The tables of `EXTRAS.md`, one for each section. */
 export const EXTRA_TABLES: readonly Selection[] = [
   {
@@ -86,6 +103,7 @@ export const EXTRA_TABLES: readonly Selection[] = [
     "2000 partitions, no keys",
     "2000 partitions, random keys",
   ),
+  { ...extra("Failover with many partitions", APACHE_KAFKA, ...FAILOVER_ROWS), omitsWinner: true },
   extra(
     "Cost of replication and TLS",
     undefined,
