@@ -276,3 +276,18 @@ Deno.test("restored groups: state stays unchanged if its input cannot rebuild it
     );
   }
 });
+
+Deno.test("restored groups: the reported gap does not depend on which task committed first", async () => {
+  for (const repartitions of [false, true]) {
+    for (const order of [PARTITIONS, PARTITIONS.toReversed()]) {
+      const model = new Model(new SeededRandom(1), repartitions);
+      // An earlier restore's commits cannot be undone, so each task has a gap.
+      const metadata = encodeStreamsCommit({ streamTime: 0, outputs: {}, isRestored: true });
+      for (const partition of order) {
+        const key = { group: "app", topic: "in", partition };
+        model.produce(OFFSETS, 0, encodeCommit(key, { offset: 1, metadata }, new Map(), 0));
+      }
+      assertStringIncludes((await model.restore(0, false)).join(), "in-0 was restored up to");
+    }
+  }
+});

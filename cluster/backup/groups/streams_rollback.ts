@@ -29,7 +29,9 @@ export class StreamsRollback {
     logs: RestoredLogs,
   ) {
     const { changelogs, repartitions } = topics;
-    const inputs = [...history.latest.keys()].filter((log) => !repartitions.includes(log));
+    // Sorted, so that the reported gap does not depend on which task committed first.
+    const inputs = [...history.latest.keys()].filter((log) => !repartitions.includes(log))
+      .sort((a, b) => a.partition - b.partition || a.name.localeCompare(b.name));
     const logsByKey = new Map(logs.values().map((each) => [topicKey(each[0].topic.id), each]));
     this.all = { history, inputs, changelogs, repartitions, logsByKey };
   }
