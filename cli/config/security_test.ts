@@ -33,15 +33,13 @@ const ISSUER = "sasl.oauthbearer.expected.issuer";
 const properties = (configs: Configs): string =>
   Object.entries(configs).map(([key, value]) => `${key}=${value}\n`).join("");
 
-/** Runs a command with a properties file and environment variables. */
+/** Runs a command with a properties file, environment variables and an empty data directory. */
 async function runWithFile(command: string, text: string, environment: Configs = {}) {
-  const path = await Deno.makeTempFile({ prefix: "takhin_", suffix: ".properties" });
+  await using directory = await TemporaryDirectory.create();
+  const path = directory.join("server.properties");
   await Deno.writeTextFile(path, text);
-  try {
-    return await runWith({ environment }, ...command.split(" "), "--config", path);
-  } finally {
-    await Deno.remove(path);
-  }
+  const options = ["--config", path, "--set", `log.dirs=${directory.join("data")}`];
+  return await runWith({ environment }, ...command.split(" "), ...options);
 }
 
 const check = (text: string, environment?: Configs) =>
