@@ -49,7 +49,7 @@ function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
 
 /** A write with acks=1 waits too while the leader may have a successor that it does not know of (ADR 69). */
 function awaitsCommit({ partition, endOffset }: Write, acks: number): boolean {
-  return acks === ACKS_ALL || endOffset <= partition.heldAcksOffset;
+  return acks === ACKS_ALL || partition.heldAcks.includes(endOffset);
 }
 
 function awaitsFollowers(write: Write, acks: number): boolean {

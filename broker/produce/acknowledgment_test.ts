@@ -1,5 +1,6 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { HeldAcks } from "../../cluster/replicas/held_acks.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { ACKS_ONE, imageOf, TestPartition } from "../../cluster/testing/test_partition.ts";
 import { NODE } from "../../cluster/testing/test_replicas.ts";
@@ -13,7 +14,7 @@ import { ProduceNode } from "./testing/produce_node.ts";
 class FakePartition {
   highWatermark = 0;
   flushedOffset = 0;
-  heldAcksOffset = 0;
+  readonly heldAcks = new HeldAcks();
   isrSize = 3;
   hasMinIsr = true;
   failure: number | null = null;

@@ -18,6 +18,7 @@ import type { ProducerFields, TransactionContext } from "../../storage/producer/
 import type { AppendOrigin } from "../../storage/log/record_validator.ts";
 import type { VerificationGuard } from "../../storage/producer/transaction_verification.ts";
 import { deleteRecordsBefore } from "./delete_records.ts";
+import { HeldAcks } from "./held_acks.ts";
 import { NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
 import {
   type EpochEnd,
@@ -86,8 +87,7 @@ export class Partition extends Watchable {
   truncation: Promise<void> | null = null;
   /** The leader's follower state, or null if this broker is not the leader or has no followers. */
   leadership: Leadership | null = null;
-  /** Writes with acks=1 that end at or before this offset are acknowledged like those with acks=all. */
-  heldAcksOffset = 0;
+  readonly heldAcks = new HeldAcks();
   /** Whether the host is calling `tickWaits`. */
   private isSampled = false;
   /** The first epoch of this node's uninterrupted leadership; infinite if it is not the leader. */
@@ -205,7 +205,7 @@ export class Partition extends Watchable {
       this.leadership ??= new Leadership(this.host, () => this.minIsr);
       this.leadership.apply(image, isNew ? this.epochStartOffset : null);
     }
-    if (this.isLeader && !this.mayHaveSuccessor) this.releaseHeldAcks();
+    if (this.isLeader) this.heldAcks.onIsrChange(this.leadership);
     this.raiseHighWatermark();
     if (this.isWatermarkLagging) this.sampleWaits();
     this.notify();
@@ -226,7 +226,7 @@ export class Partition extends Watchable {
   private startEpoch(): void {
     this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
     this.epochStartOffset = this.log.logEndOffset;
-    this.heldAcksOffset = Math.min(this.heldAcksOffset, this.epochStartOffset);
+    this.heldAcks.startEpoch(this.epochStartOffset);
     this.log.leaderEpochs.assign(this.epoch, this.epochStartOffset);
     // The retry of an inherited write is a duplicate, which is acknowledged once it is committed.
     if (this.isWatermarkLagging) this.commitDurably();
@@ -587,42 +587,16 @@ export class Partition extends Watchable {
   }
 
   private onAppended(endOffset: number, isAcksOne: boolean): void {
-    if (this.leadership === null) return;
-    const { waits } = this.leadership;
-    const nowMs = this.host.nowMs();
-    if (!isAcksOne) waits.onAcksAllWrite(endOffset, nowMs);
-    else if (waits.onAcksOneWrite(endOffset, this.mayHaveSuccessor, nowMs)) {
-      this.heldAcksOffset = Math.max(this.heldAcksOffset, endOffset);
-    }
+    const { leadership, host } = this;
+    if (leadership === null) return;
+    if (isAcksOne) this.heldAcks.onWrite(endOffset, leadership, host.nowMs());
+    else leadership.waits.onAcksAllWrite(endOffset, host.nowMs());
     this.sampleWaits();
   }
 
-  /**
-   * The controller replaces a leader early only if the ISR can commit and has a follower. It may already have
-   * committed a proposed expansion.
-   */
-  private get mayHaveSuccessor(): boolean {
-    const isrSize = this.leadership?.isrState.maximal.length ?? 1;
-    return isrSize > 1 && isrSize >= this.minIsr;
-  }
-
-  /** Held writes with acks=1 would otherwise wait for an ISR that cannot commit them. */
-  private releaseHeldAcks(): void {
-    this.leadership?.waits.onEarlyAck(this.heldAcksOffset);
-    this.heldAcksOffset = 0;
-  }
-
-  /**
-   * Offers to be replaced early if the partition is being written, and returns whether it did. A leader that
-   * `isUnreachable` also offers a new partition, whose ISR would otherwise shrink to that leader.
-   */
+  /** See `Leadership.offerMove`. */
   offerMove(isUnreachable = false): boolean {
-    const { leadership, log: { highWatermark } } = this;
-    if (leadership === null) return false;
-    const nowMs = this.host.nowMs();
-    const isNeeded = leadership.waits.isWritten(highWatermark, nowMs) ||
-      (isUnreachable && leadership.awaitsFirstFetch);
-    return isNeeded && leadership.waits.offerMove(highWatermark, nowMs);
+    return this.leadership?.offerMove(this.log.highWatermark, isUnreachable) ?? false;
   }
 
   private skippedAppend(): AppendInfo {

@@ -242,6 +242,7 @@ import "../../../cluster/repair/replica_copies.ts";
 import "../../../cluster/repair/replica_repairs.ts";
 import "../../../cluster/replicas/corrupt_replica.ts";
 import "../../../cluster/replicas/delete_records.ts";
+import "../../../cluster/replicas/held_acks.ts";
 import "../../../cluster/replicas/imported_log.ts";
 import "../../../cluster/replicas/mirror_guards.ts";
 import "../../../cluster/replicas/new_replicas.ts";
