@@ -348,6 +348,11 @@ export class Partition extends Watchable {
     return this.isDeposed || (this.host.isOutOfSession && !this.leadership.hasFollowerContact);
   }
 
+  /** Like `isIsolated`, but false while a pause of this node may explain the silence. */
+  get isIsolationConfirmed(): boolean {
+    return this.isDeposed || (this.host.isSessionLossConfirmed && this.isIsolated);
+  }
+
   /** Whether this leader has learned of a later epoch that its metadata does not show yet. */
   get isDeposed(): boolean {
     return this.leadership !== null && this.leadership.successor !== null && this.log.isInUse;
@@ -629,8 +634,7 @@ export class Partition extends Watchable {
     if (this.log.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR;
     if (!this.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (this.log.highWatermark < offset) {
-      const isReplaced = this.isDeposed || (this.host.isSessionLossConfirmed && this.isIsolated);
-      return isReplaced ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null;
+      return this.isIsolationConfirmed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null;
     }
     return this.isrSize < this.minIsr ? ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND : ErrorCode.NONE;
   }

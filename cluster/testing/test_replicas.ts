@@ -44,7 +44,7 @@ export class TestReplicas {
   readonly peerRequests: number[] = [];
   /** The number of requests to change an ISR. All of them fail. */
   isrRequests = 0;
-  private image = EMPTY_IMAGE;
+  image = EMPTY_IMAGE;
   private waiting: (() => void)[] = [];
 
   constructor(

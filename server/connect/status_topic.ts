@@ -43,7 +43,7 @@ export class StatusTopic {
     for (const index of this.partitions.keys()) {
       const partition = topic?.partitions[index];
       if (partition?.leader !== nodeId) continue;
-      if (replicas.isIsolatedLeader(CONNECT_STATUS_TOPIC, index)) continue;
+      if (replicas.find(CONNECT_STATUS_TOPIC, index)?.isIsolationConfirmed) continue;
       led.set(index, `${topic!.id}:${partition.leaderEpoch}`);
     }
     return led;
