@@ -61,6 +61,13 @@ export const HEADLINES: readonly Selection[] = [
         FAULTS,
         "writes within 5 s, Java's default timeouts",
       ],
+      ...["librdkafka producer", "Java producer", "librdkafka consumer"].map((
+        client,
+      ): SelectedRow => [
+        `Leader cut off from its peers: one-partition ${client}, longest delay`,
+        FAULTS,
+        `one-partition ${client}: longest delay`,
+      ]),
       [
         "Lost, including to retention after a clock step",
         FAULTS,
